@@ -83,8 +83,10 @@ describe_machine (bool lists_copies)
     describe_pair ();
   if (!lists_copies)
     return;
-  json_auto_t *copies = facts_list_copies ();
-  CLEANUP_FREE char *text = json_dumps (copies, JSON_COMPACT);
+  AUTO (facts_copies, copies) = {};
+  CLEANUP_FREE char *text = facts_list_copies (&copies)
+    ? schema_dump (AS (facts_copies, &copies))
+    : NULL;
 
   printf ("copies %s\n", text != NULL ? text : "");
 }

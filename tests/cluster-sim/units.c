@@ -224,12 +224,13 @@ systemctl_boot (struct process *process)
 }
 
 /* Only for "systemctl show -P MainPID UNIT". */
-WRAP (json_t *, run_for_json, const char *const *words)
+WRAP (char *, run_for_text_typed, const char *const *words,
+      const char *input UNUSED, uint64_t limit_ms UNUSED)
 {
   char name[CONF_VOLUME];
   const struct node *node = parse_node_unit (words[4], name)
     ? node_find (running->host, name)
     : NULL;
 
-  return json_integer (node != NULL ? node->pid : 0);
+  return format_text ("%ld\n", node != NULL ? (long) node->pid : 0);
 }

@@ -98,8 +98,8 @@ run_command (struct model *model, enum life_command command, bool completes)
   json_auto_t *before = render (model->entry);
 
   /* Each command is a new process, which reads the catalog. */
-  ck_assert (!old_mirror_rescue (before));
   schema_parse (AS (entry, model->entry), before);
+  ck_assert (!old_mirror_rescue (model->entry));
   enum life_phase next = life_next (life_phase (model->entry), command);
 
   if (next == LIFE_REFUSED) {
@@ -164,7 +164,7 @@ return_as_earlier_release (struct model *model)
   json_object_del (stored, "took_s");
   schema_take (AS (entry, model->entry), stored);
   model->is_ordinary = model->has_old_name = false;
-  mirror_rescue (AS (entry, model->entry));
+  old_mirror_rescue (model->entry);
   ck_assert_int_eq (life_phase (model->entry), LIFE_SAVE);
 }
 

@@ -6,6 +6,7 @@
  *   execute.c      the order of its work
  *   edit.c         a new text for pair.conf or VOLUME.conf
  *   survey.c       how one host differs from pair.conf
+ *   surveyed.c     the formats of requests, surveys and the task
  *   plan.c         shows these differences, or refuses them
  *   converge.c     the order of the steps for one volume
  *   instances.c    the files of the instances of etcd, on all hosts
@@ -21,6 +22,7 @@
 
 #include "duetctl/change/change.h"
 #include "duetctl/etcd/instance.h"
+#include "duetctl/host/task.h"
 #include "surveyed.h"
 
 struct command_line;
@@ -28,8 +30,8 @@ struct command_line;
 /* A host of the pair, as pair.conf lists it. */
 struct apply_host {
   const struct conf_node *node;
-  json_t *survey; /* the latest one of all volumes */
-  bool is_bare;   /* it does not have this duet yet, and is not asked */
+  struct surveyed_host survey; /* the latest one of all volumes */
+  bool is_bare; /* it does not have this duet yet, and is not asked */
 };
 
 struct apply {
@@ -40,16 +42,16 @@ struct apply {
   const struct command_line *line;
   const char *peer_via;
   /* The text of pair.conf and of the shared keys, by path. */
-  json_t *files;
-  /* The volumes whose only copy the user has confirmed, as keys. */
-  json_t *confirmed;
+  struct pairs files;
+  /* The volumes whose only copy the user has confirmed. */
+  struct flags confirmed;
   const char *key_name; /* name of the new keys; NULL: the keys stay */
   /* For "duetctl set": the only volume of the command, and the line that its
    * VOLUME.conf gets.  Otherwise NULL.
    */
   const char *volume, *setting;
   /* The stored text of pair.conf, if the command replaces it; else NULL. */
-  json_t *old_pair;
+  char *old_pair;
   bool changes_witness; /* unused witnesses are removed at the end */
   bool peer_is_lost;    /* ssh has failed */
   bool is_repair;       /* host remove or host repair */
@@ -66,9 +68,9 @@ struct apply {
    */
   bool (*leave_etcd) (struct apply *apply, const char *name, uint64_t id,
                       bool *has_left);
-  bool has_stopped_etcd; /* the previous one, on all hosts */
-  bool has_stored_files; /* on all hosts */
-  json_t *task;          /* that of an earlier command, or NULL */
+  bool has_stopped_etcd;  /* the previous one, on all hosts */
+  bool has_stored_files;  /* on all hosts */
+  struct apply_task task; /* that of an earlier command */
   char *new_key_name;
 };
 
@@ -77,30 +79,18 @@ struct apply {
        host < (apply)->hosts + (apply)->host_count; host++)
 
 /* The two nodes of a volume: their hosts, and their entries in the surveys of
- * these hosts.  An entry is NULL if the host lacks the volume.  The first node
- * is the one on this host, if there is one.  If a volume of a cluster has one
+ * these hosts.  No entry is NULL, even if the host lacks the volume.  The first
+ * node is the one on this host, if there is one.  If a volume of a cluster has one
  * host, both nodes are the same.
  */
 struct apply_volume {
   const char *name;
   const struct apply_host *hosts[CONF_NODES];
-  const json_t *entries[CONF_NODES];
+  const struct surveyed_volume *entries[CONF_NODES];
 };
 
-/* The content of TASK_APPLY or TASK_WITNESS.  A missing value is NULL or "". */
-struct apply_task {
-  const char *peer_via;
-  const char *pair; /* the next pair.conf */
-  json_t *old_pair; /* as in struct apply, like the next three */
-  json_t *confirmed;
-  const char *key_name; /* may be NULL, like the next two */
-  const char *volume, *setting;
-  bool changes_witness;
-  const char *witness; /* the id of the instance that is being installed */
-};
-
-/* TASK may be NULL.  The result is valid as long as TASK. */
-struct apply_task apply_parse_task (const json_t *task);
+/* Reads the task of this KIND.  The caller clears the result. */
+struct apply_task apply_read_task (enum task_kind kind);
 
 /* The parts of a command that ends with a new pair.conf on all hosts. */
 
@@ -150,49 +140,31 @@ struct volume_conf *edit_parse (const char *text);
 
 /* ----------------------------------------------------------------- survey */
 
-/* Compares this host with the "files" in REQUEST.  Changes nothing.  Returns
- * NULL after printing an error, or an object with these keys:
- *
- *   node      the name of this host in pair.conf
- *   applying  this host has the task file of an apply command
- *   key_name  that of the new keys in this task, if it has them
- *   files     the paths of the files that differ
- *   proxies   for each volume without a copy here: its proxy needs a reload
- *   volumes   an object for each volume, or only for the "volume" in REQUEST
- *
- * A volume has either "skipped" or "refused" with a reason, or these keys:
- *
- *   text         the VOLUME.conf that it should have
- *   hosts        in a cluster, the names of its hosts
- *   converts     the file has another text now, because it is complete
- *   edits        the same, because of the "setting" in REQUEST
- *   own          its settings that differ from pair.conf
- *   has_copy     the metadata exists, and belongs to a volume
- *   id           the id of that volume
- *   runs         the node runs, and its units are enabled
- *   node, proxy  the settings that differ in the running process
- *   old_keys     a key file has changed since the node started
- *   status       the node's status, if it answers
+/* Compares this host with the files in REQUEST.  Changes nothing.  After
+ * printing an error, returns a survey that does not exist.
  */
-json_t *survey_host (const json_t *request);
+struct surveyed_host survey_host (const struct step_request *request);
 #define SURVEY_FOREIGN "its nodes are not those of pair.conf"
-/* Returns the entry of the volume NAME in SURVEY, or NULL. */
-const json_t *survey_volume (const json_t *survey, const char *name);
+/* Returns the entry of the volume NAME in SURVEY, which may not exist. */
+const struct surveyed_volume *survey_volume (const struct surveyed_host *survey,
+                                             const char *name);
 /* Finds the nodes of the volume NAME in the latest surveys. */
 struct apply_volume survey_find_nodes (const struct apply *apply,
                                        const char *name);
 /* Does a setting of the node change that begins with START? */
-bool survey_changes (const json_t *volume, const char *start);
-bool survey_changes_arbiter (const json_t *volume);
+bool survey_changes (const struct surveyed_volume *volume, const char *start);
+bool survey_changes_arbiter (const struct surveyed_volume *volume);
 /* Does the node of this entry need a restart? */
-bool survey_needs_restart (const json_t *volume);
+bool survey_needs_restart (const struct surveyed_volume *volume);
 /* Does this host have one of the addresses of NODE? */
 bool survey_has_address (const struct conf_node *node);
 /* Returns a client of the etcd in CONF, or NULL with a message in ERROR. */
 struct arbiter *survey_open_etcd (const struct volume_conf *conf, char *error,
                                   size_t size);
-/* Returns NULL, or why this host cannot use the etcd in CONF. */
-json_t *survey_etcd_problem (const struct volume_conf *conf);
+/* Returns NULL, or why this host cannot use the etcd in CONF.  The caller
+ * frees the text.
+ */
+char *survey_etcd_problem (const struct volume_conf *conf);
 /* Can this host use the etcd in CONF, if there is one?  Returns false after
  * printing an error.
  */
@@ -200,10 +172,8 @@ bool survey_check_etcd (const struct volume_conf *conf);
 
 /* ------------------------------------------------------------------- plan */
 
-/* Returns the volumes that the command works on: an object with the id, or "",
- * for each name.
- */
-json_t *plan_volumes (const struct apply *apply);
+/* Returns the volumes that the command works on: the id, or "", by name. */
+struct pairs plan_volumes (const struct apply *apply);
 /* Can the differences be applied safely?  Returns false after printing an
  * error.
  */
@@ -223,8 +193,8 @@ bool plan_check_connected (const struct apply *apply);
 bool plan_show (const struct apply *apply);
 /* Prints who is retired, and what that means.  Returns false if nobody is. */
 bool plan_show_retired (const struct change *change);
-/* Returns the volumes that have only one copy, as keys. */
-json_t *plan_single_copies (const struct apply *apply);
+/* Sets the volumes that have only one copy in NAMES. */
+void plan_add_single_copies (const struct apply *apply, struct flags *names);
 
 /* --------------------------------------------------------------- converge */
 
@@ -276,7 +246,7 @@ bool instance_remove_unused (struct apply *apply, bool only_incomplete);
 /* --------------------------------------------------------------- new etcd */
 
 /* Does the node of this entry in a survey use another etcd than it should? */
-bool new_etcd_is_pending (const json_t *volume);
+bool new_etcd_is_pending (const struct surveyed_volume *volume);
 /* Is that true for the node of either host? */
 bool new_etcd_any_is_pending (const struct apply_volume *volume);
 /* Calls apply->leave_etcd, if VOLUME may need that. */
@@ -287,27 +257,25 @@ bool new_etcd_leave_previous (struct apply *apply,
  * this before pair.conf is stored.  This function and the next two return false
  * after printing an error.
  */
-bool new_etcd_reserve (const struct apply *apply, json_t *names);
+bool new_etcd_reserve (const struct apply *apply, struct pairs names);
 /* Ends the reservation.  No node of the volume may use the previous etcd. */
 bool new_etcd_release (const struct apply *apply,
                        const struct apply_volume *volume);
 /* Waits until the nodes have written the keys of the volumes in NAMES.  Without
  * its key, a node cannot continue alone.
  */
-bool new_etcd_wait_for_keys (const struct apply *apply, json_t *names);
+bool new_etcd_wait_for_keys (const struct apply *apply, struct pairs names);
 
 /* ------------------------------------------------------------------- step */
 
-/* Sends REQUEST to HOST, and frees REQUEST.  step.c has the possible values of
- * its "step".  Returns false after printing an error.
- */
+/* Sends REQUEST to HOST.  Returns false after printing an error. */
 bool step_run (struct apply *apply, const struct apply_host *host,
-               json_t *request);
+               struct step_request request);
 /* The same for this host, and then for the others. */
-bool step_run_all (struct apply *apply, json_t *request);
+bool step_run_all (struct apply *apply, struct step_request request);
 /* The same outside of "duetctl apply".  PEER is NULL if there is one host. */
 bool step_run_on_nodes (const char *via, const struct conf_node *peer,
-                        json_t *request);
+                        struct step_request request);
 /* Replaces the surveys of all hosts, for VOLUME, or for all if it is NULL.
  * Returns false after printing an error.
  */
@@ -325,19 +293,25 @@ int step_answer (void);
 
 /* Is this line the path of a key file that is the same on both hosts? */
 bool shared_files_is_key (const struct conf_line *line);
-/* Reads pair.conf, and the shared keys of the pair and of its volumes.  Returns
- * an object for apply->files, or NULL after printing an error.
+/* Like conf_files_text, but refuses a file that is not in UTF-8.  It could not
+ * be sent to another host.
  */
-json_t *shared_files_read (const struct volume_conf *pair);
+char *shared_files_text (const char *path);
+/* Reads pair.conf, and the shared keys of the pair and of its volumes.  They
+ * replace the content of FILES.  Returns false after printing an error.
+ */
+bool shared_files_read (const struct volume_conf *pair, struct pairs *files);
 /* Makes the stored versions of FILES durable, because a user may have just
  * edited them.  Returns false after printing an error.
  */
-bool shared_files_commit (json_t *files);
+bool shared_files_commit (struct pairs files);
 
 /* Writes COUNT random bytes, at most 32, to HEX in hexadecimal. */
 void shared_files_random_hex (char *hex, size_t count);
-/* Returns the line of a key file with a new random key for the user NAME. */
-json_t *shared_files_new_key (const char *name);
+/* Returns the line of a key file with a new random key for the user NAME.  The
+ * caller frees it.
+ */
+char *shared_files_new_key (const char *name);
 /* Replaces the pair's keys in apply->files by new ones. */
 void shared_files_replace_keys (struct apply *apply);
 /* Returns a name that no older key has.  The caller frees it. */

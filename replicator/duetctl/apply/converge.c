@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "duetctl/host/host.h"
 #include "duetctl/host/await.h"
-#include "duetctl/host/task.h"
 
 enum {
   POLL_MS = 100,
@@ -38,15 +37,14 @@ struct work {
 static bool
 run_step (const struct work *work, int node, const char *step)
 {
-  return step_run (
-    work->apply, work->volume.hosts[node],
-    json_pack ("{s:s, s:s}", "step", step, "volume", work->name));
+  return step_run (work->apply, work->volume.hosts[node],
+                   (struct step_request){ .step = step, .volume = work->name });
 }
 
-static const json_t *
+static const struct node_status *
 status_of (const struct work *work, int node)
 {
-  return surveyed_volume (work->volume.entries[node]).status;
+  return &work->volume.entries[node]->status;
 }
 
 /* Returns a copy of APPLY for the survey of one volume.  The surveys of all
@@ -58,35 +56,25 @@ copy_without_surveys (const struct apply *apply)
   struct apply copy = *apply;
 
   for (size_t i = 0; i < copy.host_count; i++)
-    copy.hosts[i].survey = NULL;
+    copy.hosts[i].survey = (struct surveyed_host){};
   return copy;
 }
 
 static void
 free_surveys (struct apply *copy)
 {
-  apply_foreach (host, copy)
-    json_decref (host->survey);
+  for (size_t i = 0; i < copy->host_count; i++)
+    surveyed_host_clear (&copy->hosts[i].survey);
 }
 
 /* ---------------------------------------------------------------- waiting */
 
-/* Does only an operator get the node with STATUS back in sync? */
+/* Does only an operator get NODE back in sync? */
 static bool
-needs_operator (const json_t *status)
+needs_operator (const struct node_state *node)
 {
-  struct node_state node = node_state_of (status);
-
-  return node.state == STATE_DIVERGED || node.state == STATE_FAILED ||
-    node.has_diverged;
-}
-
-static bool
-is_resyncing (const json_t *status)
-{
-  struct node_state node = node_state_of (status);
-
-  return await_resync_runs (&node);
+  return node->state == STATE_DIVERGED || node->state == STATE_FAILED ||
+    node->has_diverged;
 }
 
 /* A volume without a client does not resync a blank node, because the lost copy
@@ -95,31 +83,32 @@ is_resyncing (const json_t *status)
  * copy.  Returns false after printing an error.
  */
 static bool
-confirm_copy (const struct work *work, const json_t *status)
+confirm_copy (const struct work *work, const struct node_status *status)
 {
-  if (!is_true (work->apply->confirmed, work->name))
+  if (!flags_is_set (work->apply->confirmed, work->name))
     return true;
-  if (format_has_reason (status, REASON_BLANK_THERE_NOT_CHOSEN))
+  if (status->reason == REASON_BLANK_THERE_NOT_CHOSEN)
     return run_step (work, OWN_NODE, "promote");
-  if (format_has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN))
+  if (status->reason == REASON_BLANK_HERE_NOT_CHOSEN)
     return run_step (work, PEER_NODE, "promote");
   return true;
 }
 
 static uint64_t
-missing_snapshots (const struct work *work, const json_t *status)
+missing_snapshots (const struct work *work, const struct node_status *status)
 {
-  return is_true (work->apply->confirmed, work->name)
-    ? node_state_of (status).single_snapshots
+  return flags_is_set (work->apply->confirmed, work->name)
+    ? status->state.single_snapshots
     : 0;
 }
 
 static void
-report_state (const struct work *work, const char *what, const json_t *status)
+report_state (const struct work *work, const char *what,
+              const struct node_status *status)
 {
   complain ("%s: %s: %s: %s.", work->name, what,
-            format_get_text (status, "state"),
-            status != NULL ? format_get_text (status, "reason")
+            format_or_dash (status->state_name),
+            status->exists ? format_or_dash (status->reason_text)
                            : "the node does not answer");
 }
 
@@ -161,20 +150,21 @@ wait_in_sync (const struct work *work)
   const struct change *change = work->apply->change;
   struct progress progress = { .since_ms = 0 };
   unsigned refusals = 0;
-  json_auto_t *status = NULL;
+  AUTO (node_status, status) = {};
   bool in_sync;
 
   for (;;) {
     uint64_t before = snapshots;
 
-    status = ask_status_quietly (work->control);
-    in_sync = node_state_of (status).is_in_sync;
-    snapshots = in_sync ? missing_snapshots (work, status) : 0;
+    node_status_clear (&status);
+    status = ask_status_quietly_typed (work->control);
+    in_sync = status.state.is_in_sync;
+    snapshots = in_sync ? missing_snapshots (work, &status) : 0;
     if (snapshots != before)
       until_ms = clock_ms () + (in_sync ? SNAPSHOT_MS : CONNECT_MS);
-    if (is_resyncing (status))
+    if (await_resync_runs (&status.state))
       until_ms = clock_ms () + CONNECT_MS;
-    if ((in_sync && snapshots == 0) || needs_operator (status) ||
+    if ((in_sync && snapshots == 0) || needs_operator (&status.state) ||
         clock_ms () > until_ms || refusals == PROMOTIONS)
       break;
     if (clock_ms () > survey_ms) {
@@ -182,14 +172,13 @@ wait_in_sync (const struct work *work)
         break;
       survey_ms = clock_ms () + CONNECT_MS;
     }
-    refusals += !confirm_copy (work, status);
-    progress_show_waiting (&progress, status);
-    json_decref (status);
+    refusals += !confirm_copy (work, &status);
+    progress_show_waiting_typed (&progress, &status);
     run_sleep_ms (POLL_MS);
   }
   terminal_clear_line ();
   if (!in_sync) {
-    report_state (work, "not in sync", status);
+    report_state (work, "not in sync", &status);
     lock_check (&change->pair_lock);
   }
   else if (snapshots > 0)
@@ -220,12 +209,10 @@ converge_stops_both (const struct apply *apply,
                      const struct apply_volume *volume)
 {
   for (int node = 0; node < CONF_NODES; node++) {
-    if (surveyed_volume (volume->entries[node]).has_old_keys &&
-        apply->key_name == NULL)
+    if (volume->entries[node]->has_old_keys && apply->key_name == NULL)
       return true;
-    object_foreach (setting, is_new,
-                    surveyed_volume (volume->entries[node]).node)
-      if (converge_needs_both (setting))
+    vector_foreach (setting, volume->entries[node]->node)
+      if (converge_needs_both (setting->key))
         return true;
   }
   return false;
@@ -234,8 +221,7 @@ converge_stops_both (const struct apply *apply,
 static bool
 start_missing (const struct work *work, int node)
 {
-  return surveyed_volume (work->volume.entries[node]).runs ||
-    run_step (work, node, "start");
+  return work->volume.entries[node]->runs || run_step (work, node, "start");
 }
 
 /* Must the proxy of VOLUME on HOST read its settings or its key again? */
@@ -243,19 +229,19 @@ static bool
 needs_reload (const struct apply *apply, const struct apply_volume *volume,
               const struct apply_host *host)
 {
-  const json_t *proxies = surveyed_host (host->survey).proxies;
+  struct flags proxies = host->survey.proxies;
 
   for (int node = 0; node < CONF_NODES; node++) {
-    struct surveyed_volume entry = surveyed_volume (volume->entries[node]);
+    const struct surveyed_volume *entry = volume->entries[node];
 
     if (volume->hosts[node] == host &&
-        (json_object_size (entry.proxy) > 0 ||
-         (entry.has_old_keys && apply->key_name == NULL)))
+        (entry->proxy.count > 0 ||
+         (entry->has_old_keys && apply->key_name == NULL)))
       return true;
   }
-  return is_true (proxies, volume->name) ||
-    (has_key (proxies, volume->name) && apply->key_name == NULL &&
-     surveyed_volume (volume->entries[OWN_NODE]).has_old_keys);
+  return flags_is_set (proxies, volume->name) ||
+    (vector_find (proxies, key, volume->name) != NULL &&
+     apply->key_name == NULL && volume->entries[OWN_NODE]->has_old_keys);
 }
 
 static bool
@@ -265,7 +251,7 @@ reload_proxies (const struct work *work)
     if (needs_reload (work->apply, &work->volume, host) &&
         !step_run (
           work->apply, host,
-          json_pack ("{s:s, s:s}", "step", "reload", "volume", work->name)))
+          (struct step_request){ .step = "reload", .volume = work->name }))
       return false;
   return true;
 }
@@ -274,8 +260,7 @@ reload_proxies (const struct work *work)
 static int
 serving_node (const struct work *work)
 {
-  return node_state_of (status_of (work, PEER_NODE)).is_in_charge ? PEER_NODE
-                                                                  : OWN_NODE;
+  return status_of (work, PEER_NODE)->state.is_in_charge ? PEER_NODE : OWN_NODE;
 }
 
 static bool
@@ -300,8 +285,8 @@ restart_together (const struct work *work)
 static bool
 is_primary (const struct work *work, int node)
 {
-  json_auto_t *own = ask_status_quietly (work->control);
-  struct node_state state = node_state_of (own);
+  AUTO (node_status, own) = ask_status_quietly_typed (work->control);
+  struct node_state state = own.state;
 
   return (node == OWN_NODE ? state.state : state.peer_state) == STATE_PRIMARY;
 }
@@ -317,14 +302,13 @@ switch_to (const struct work *work, int node)
   int status = EXIT_OK;
 
   while (is_primary (work, peer_of (node))) {
-    json_t *answer = switchover_ask (work->control,
-                                     node == OWN_NODE ? "this" : "peer", false);
+    struct node_result result = switchover_ask_typed (
+      work->control, node == OWN_NODE ? "this" : "peer", false, NULL);
 
-    if (node_details_result (answer).error == NULL || clock_ms () > until_ms) {
-      json_decref (ask_check_answer (answer, &status));
+    if (!result.is_refused || clock_ms () > until_ms) {
+      status = ask_check_answer_typed (result);
       break;
     }
-    json_decref (answer);
     run_sleep_ms (POLL_MS);
   }
   return status == EXIT_OK;
@@ -361,17 +345,16 @@ restart_in_turn (const struct work *work)
 static bool
 store_conf (const struct work *work, int node)
 {
-  const json_t *volume = work->volume.entries[node];
+  const struct surveyed_volume *volume = work->volume.entries[node];
 
-  if (volume != NULL && !surveyed_volume (volume).converts &&
-      !surveyed_volume (volume).edits)
+  if (volume->exists && !volume->converts && !volume->edits)
     return true;
-  if (volume == NULL)
+  if (!volume->exists)
     volume = work->volume.entries[peer_of (node)];
   return step_run (work->apply, work->volume.hosts[node],
-                   json_pack ("{s:s, s:s, s:s}", "step", "conf", "volume",
-                              work->name, "text",
-                              format_get_text (volume, "text")));
+                   (struct step_request){ .step = "conf",
+                                          .volume = work->name,
+                                          .text = volume->text });
 }
 
 /* Checks that the volume can be changed now.  Returns false after printing an
@@ -381,19 +364,19 @@ static bool
 check_volume (const struct work *work)
 {
   for (int node = 0; node < CONF_NODES; node++) {
-    const json_t *volume = work->volume.entries[node];
+    const struct surveyed_volume *volume = work->volume.entries[node];
 
-    if (volume != NULL ? !surveyed_volume (volume).is_examined
+    if (volume->exists ? !volume->is_examined
                        : conf_is_cluster (work->apply->pair))
       return fail_with (false, "%s: its configuration has changed meanwhile.",
                         work->name);
-    if (needs_operator (status_of (work, node))) {
+    if (needs_operator (&status_of (work, node)->state)) {
       report_state (work, "not changed", status_of (work, node));
       return false;
     }
   }
-  if (surveyed_volume (work->volume.entries[OWN_NODE]).has_copy ||
-      surveyed_volume (work->volume.entries[PEER_NODE]).has_copy)
+  if (work->volume.entries[OWN_NODE]->has_copy ||
+      work->volume.entries[PEER_NODE]->has_copy)
     return true;
   /* Two blank nodes would create an empty volume under this name. */
   complain ("%s: not started, because neither host has its metadata.  Check "
@@ -413,8 +396,10 @@ resync_needs_change (const struct work *work)
       (work->has_left_etcd && new_etcd_any_is_pending (&work->volume)))
     return true;
   for (int node = 0; node < CONF_NODES; node++) {
+    const struct node_arbiter *arbiter = &status_of (work, node)->arbiter;
+
     if (survey_changes_arbiter (work->volume.entries[node]) &&
-        node_details_of (status_of (work, node)).misses_etcd)
+        arbiter->is_etcd && !arbiter->is_reached)
       return true;
   }
   return false;
@@ -430,16 +415,16 @@ is_only_rebuilding (const struct work *work)
   bool has_new_copy = false;
 
   if (!conf_is_cluster (work->apply->pair) ||
-      is_true (work->apply->confirmed, work->name))
+      flags_is_set (work->apply->confirmed, work->name))
     return false;
   for (int node = 0; node < CONF_NODES; node++) {
-    const json_t *volume = work->volume.entries[node];
-    const json_t *status = status_of (work, node);
+    const struct surveyed_volume *volume = work->volume.entries[node];
+    const struct node_status *status = status_of (work, node);
 
-    if (!surveyed_volume (volume).runs || survey_needs_restart (volume) ||
-        !is_resyncing (status))
+    if (!volume->runs || survey_needs_restart (volume) ||
+        !await_resync_runs (&status->state))
       return false;
-    if (node_state_of (status).epoch == 0)
+    if (status->state.epoch == 0)
       has_new_copy = true;
   }
   return has_new_copy;
@@ -490,8 +475,7 @@ converge (struct work *work)
     done = reload_proxies (work);
   }
   else if (converge_stops_both (work->apply, &work->volume)) {
-    bool was_connected = node_state_of (status_of (work, OWN_NODE))
-                           .is_connected;
+    bool was_connected = status_of (work, OWN_NODE)->state.is_connected;
 
     /* Let a resync finish first: its source has the only current copy. */
     if (was_connected && !resync_needs_change (work) && !wait_in_sync (work))
@@ -512,13 +496,11 @@ converge (struct work *work)
 }
 
 static bool
-node_matches (const json_t *entry)
+node_matches (const struct surveyed_volume *volume)
 {
-  struct surveyed_volume volume = surveyed_volume (entry);
-
-  return volume.is_examined && volume.runs && !volume.converts &&
-    !volume.edits && !survey_needs_restart (entry) &&
-    node_state_of (volume.status).is_in_sync;
+  return volume->is_examined && volume->runs && !volume->converts &&
+    !volume->edits && !survey_needs_restart (volume) &&
+    volume->status.state.is_in_sync;
 }
 
 /* The survey does not show the next stage of new keys, or what is left of a
@@ -530,7 +512,7 @@ converge_is_needed (const struct apply *apply, const char *name)
   struct apply_volume volume = survey_find_nodes (apply, name);
 
   if (apply->key_name != NULL || apply->has_fresh_keys ||
-      apply->changes_witness || is_true (apply->confirmed, name))
+      apply->changes_witness || flags_is_set (apply->confirmed, name))
     return true;
   apply_foreach (host, apply)
     if (needs_reload (apply, &volume, host))
@@ -552,8 +534,8 @@ converge_volume (struct apply *apply, const char *name)
   if (step_survey (&own, name)) {
     work.volume = survey_find_nodes (&own, name);
     /* The volume may have been deleted since the plan was shown. */
-    result = work.volume.entries[OWN_NODE] == NULL &&
-        work.volume.entries[PEER_NODE] == NULL
+    result = !work.volume.entries[OWN_NODE]->exists &&
+        !work.volume.entries[PEER_NODE]->exists
       ? CONVERGE_DONE
       : converge (&work);
   }

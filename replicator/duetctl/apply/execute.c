@@ -15,22 +15,21 @@
  * command if this process is killed.
  */
 #include "apply.h"
-#include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
 
 /* Returns those of ALL that need work, because each costs a further survey.  An
  * interrupted command may have left the key of any other one reserved.
  */
-static json_t *
-choose_volumes (const struct apply *apply, json_t *all)
+static struct strings
+choose_volumes (const struct apply *apply, struct pairs all)
 {
-  json_t *names = json_object ();
+  struct strings names = {};
 
-  object_foreach (name, id, all) {
-    struct apply_volume volume = survey_find_nodes (apply, name);
+  vector_foreach (one, all) {
+    struct apply_volume volume = survey_find_nodes (apply, one->key);
 
-    if (converge_is_needed (apply, name))
-      json_object_set (names, name, id);
+    if (converge_is_needed (apply, one->key))
+      lists_add_text (&names, "%s", one->key);
     else
       new_etcd_release (apply, &volume);
   }
@@ -39,19 +38,19 @@ choose_volumes (const struct apply *apply, json_t *all)
 
 /* Returns false after printing an error. */
 static bool
-converge_volumes (struct apply *apply, json_t *all)
+converge_volumes (struct apply *apply, struct pairs all)
 {
-  json_auto_t *names = choose_volumes (apply, all);
-  size_t count = json_object_size (names), number = 0, done = 0;
+  AUTO (strings, names) = choose_volumes (apply, all);
+  size_t count = names.count, number = 0, done = 0;
 
-  object_foreach (name, value, names) {
+  vector_foreach (name, names) {
     enum converge_result result;
 
-    printf ("[%zu/%zu] %s\n", ++number, count, name);
+    printf ("[%zu/%zu] %s\n", ++number, count, *name);
     fflush (stdout);
     waiting_set_step ("restarting the nodes of %s, or waiting for their sync",
-                      name);
-    result = converge_volume (apply, name);
+                      *name);
+    result = converge_volume (apply, *name);
     done += result == CONVERGE_DONE;
     if (result == CONVERGE_FAILED)
       break;
@@ -70,17 +69,20 @@ converge_volumes (struct apply *apply, json_t *all)
  * false after printing an error.
  */
 static bool
-converge_all (struct apply *apply, json_t *names)
+converge_all (struct apply *apply, struct pairs *names)
 {
-  json_auto_t *next = json_copy (names);
+  const struct step_request store = {
+    .step = "files",
+    .files = apply->files,
+    .keeps_edits = apply->change->request.kind == REQUEST_RESUME,
+  };
+  AUTO (pairs, next) = {};
 
   /* This host is first, because a repeated command starts from its files. */
-  if (!step_run_all (apply,
-                     json_pack ("{s:s, s:O, s:b}", "step", "files", "files",
-                                apply->files, "keeps_edits",
-                                apply->change->request.kind == REQUEST_RESUME)))
+  if (!step_run_all (apply, store))
     return false;
   apply->has_stored_files = true;
+  pairs_set (&next, names);
   do {
     change_allow_volume_commands (apply->change);
     if (!converge_volumes (apply, next))
@@ -91,18 +93,22 @@ converge_all (struct apply *apply, json_t *names)
     apply->peer_is_lost |= status == EXIT_UNREACHABLE;
     if (status != EXIT_OK || !step_survey (apply, NULL))
       return false;
-    json_decref (next);
-    next = plan_volumes (apply);
-    object_foreach (name, id, names)
-      if (json_equal (id, json_object_get (next, name)))
-        json_object_del (next, name);
-    json_object_update (names, next);
-  } while (json_object_size (next) > 0);
+    AUTO (pairs, present) = plan_volumes (apply);
+
+    pairs_clear (&next);
+    vector_foreach (one, present) {
+      const char *id = lists_get (*names, one->key);
+
+      if (id == NULL || strcmp (id, one->value) != 0)
+        lists_set (&next, one->key, one->value);
+      lists_set (names, one->key, one->value);
+    }
+  } while (next.count > 0);
   return true;
 }
 
 static bool
-leave_previous_etcd (struct apply *apply, json_t *names)
+leave_previous_etcd (struct apply *apply, struct pairs names)
 {
   if (!new_etcd_wait_for_keys (apply, names))
     return false;
@@ -114,26 +120,26 @@ leave_previous_etcd (struct apply *apply, json_t *names)
 static int
 carry_out (struct apply *apply)
 {
-  json_auto_t *names = plan_volumes (apply);
-  bool done = new_etcd_reserve (apply, names) && converge_all (apply, names);
+  AUTO (pairs, names) = plan_volumes (apply);
+  bool done = new_etcd_reserve (apply, names) && converge_all (apply, &names);
   const char *stage;
 
   while (done && apply->key_name != NULL &&
          (stage = shared_files_advance_keys (apply)) != NULL) {
     printf ("new keys, stage %s\n", stage);
-    done = converge_all (apply, names);
+    done = converge_all (apply, &names);
   }
   change_allow_volume_commands (apply->change);
   if (done && apply->changes_witness)
     done = leave_previous_etcd (apply, names);
-  json_auto_t *present = plan_volumes (apply);
+  AUTO (pairs, present) = plan_volumes (apply);
   if (done && apply->volume != NULL)
     printf ("%s has the new setting.\n", apply->volume);
   else if (done)
     printf (conf_is_cluster (apply->pair)
               ? "All hosts match %s.  Volumes: %zu.\n"
               : "Both hosts match %s.  Volumes in sync: %zu.\n",
-            apply->pair->path, json_object_size (present));
+            apply->pair->path, present.count);
   if (apply->peer_is_lost)
     return fail_with (
       EXIT_UNREACHABLE, "the command continues when %s is back.",
@@ -149,7 +155,7 @@ carry_out (struct apply *apply)
 static void
 replace_retired_keys (struct apply *apply)
 {
-  json_auto_t *problem = NULL;
+  CLEANUP_FREE char *problem = NULL;
 
   if (!apply->change->plan.needs_keys || apply->has_fresh_keys)
     return;
@@ -163,10 +169,9 @@ static void
 adopt_key_name (struct apply *apply)
 {
   apply_foreach (host, apply)
-    if (apply->key_name == NULL &&
-        surveyed_host (host->survey).key_name != NULL)
+    if (apply->key_name == NULL && host->survey.key_name != NULL)
       apply->key_name = apply->new_key_name = format_text (
-        "%s", surveyed_host (host->survey).key_name);
+        "%s", host->survey.key_name);
 }
 
 int
@@ -185,14 +190,14 @@ apply_check (struct apply *apply)
 int
 apply_check_no_edits (struct apply *apply)
 {
-  json_auto_t *stored = json_copy (apply->files);
-  json_t *next = apply->files;
+  struct pair *file = vector_find (apply->files, key, apply->pair->path);
+  const char *next = file->value;
 
-  json_object_set (stored, apply->pair->path, apply->old_pair);
-  apply->files = stored;
+  if (apply->old_pair != NULL)
+    file->value = apply->old_pair;
   bool is_surveyed = step_survey (apply, NULL);
 
-  apply->files = next;
+  file->value = next;
   if (!is_surveyed)
     return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
   return plan_check_same_files (apply) ? EXIT_OK : EXIT_REFUSED;
@@ -201,14 +206,20 @@ apply_check_no_edits (struct apply *apply)
 static bool
 write_task (const struct apply *apply)
 {
-  json_auto_t *task = json_pack (
-    "{s:s, s:O, s:O, s:s*, s:O*, s:b, s:s*, s:s*}", "peer_via", apply->peer_via,
-    "pair", json_object_get (apply->files, apply->pair->path), "confirmed",
-    apply->confirmed, "key_name", apply->key_name, "old_pair", apply->old_pair,
-    "changes_witness", apply->changes_witness, "volume", apply->volume,
-    "setting", apply->setting);
+  const struct apply_task task = {
+    .exists = true,
+    .is_apply = true,
+    .peer_via = apply->peer_via,
+    .pair = lists_get (apply->files, apply->pair->path),
+    .old_pair = apply->old_pair,
+    .key_name = apply->key_name,
+    .volume = apply->volume,
+    .setting = apply->setting,
+    .confirmed = apply->confirmed,
+    .changes_witness = apply->changes_witness,
+  };
 
-  return task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
+  return task_write_typed (PAIR_NAME, TASK_APPLY, AS (apply_task, &task));
 }
 
 int

@@ -4,7 +4,6 @@
  * in pair.conf, and removes the instances that no configuration names.
  */
 #include "apply.h"
-#include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
 
 /* Stands for the ssh destination of an instance on the hosts of a cluster. */
@@ -17,20 +16,22 @@ static bool
 store_file (struct apply *apply, const struct instance *instance,
             const char *output)
 {
-  json_t *text = json_sprintf ("ssh=%s\n%s", instance->destination, output);
+  CLEANUP_FREE char *text = format_text ("ssh=%s\n%s", instance->destination,
+                                         output);
+  struct pair file = { instance->path, text };
 
-  return step_run_all (apply,
-                       json_pack ("{s:s, s:{s:o}}", "step", "files", "files",
-                                  instance->path, text));
+  return step_run_all (
+    apply, (struct step_request){ .step = "files", .files = { &file, 1 } });
 }
 
 static bool
 write_task (const struct apply *apply, const struct instance *instance)
 {
-  json_auto_t *task = json_pack ("{s:s, s:s}", "peer_via", apply->peer_via,
-                                 "witness", instance->id);
+  const struct apply_task task = { .exists = true,
+                                   .peer_via = apply->peer_via,
+                                   .witness = instance->id };
 
-  return task != NULL && task_write (PAIR_NAME, TASK_WITNESS, task);
+  return task_write_typed (PAIR_NAME, TASK_WITNESS, AS (apply_task, &task));
 }
 
 static bool
@@ -85,7 +86,7 @@ instance_remove (struct apply *apply, const struct instance *instance)
   /* This host is last, because a repeated command starts from its files. */
   for (size_t i = 1; i < apply->host_count; i++)
     if (!step_run (apply, &apply->hosts[i],
-                   json_pack ("{s:s, s:s}", "step", "forget", "witness", id)))
+                   (struct step_request){ .step = "forget", .witness = id }))
       return false;
   return instance_delete_file (id);
 }
@@ -112,12 +113,11 @@ is_used (const struct apply *apply, const struct volumes *volumes,
 bool
 instance_undo (struct apply *apply, const char *id)
 {
-  json_auto_t *task = task_read (PAIR_NAME, TASK_APPLY);
+  AUTO (apply_task, task) = apply_read_task (TASK_APPLY);
   CLEANUP_CONF struct volume_conf *stored = volume_read_conf (PAIR_NAME);
   struct instance instance;
   const char *path = instance_path (id);
-  bool done = names_file (stored, path) ||
-    strstr (apply_parse_task (task).pair, path) != NULL ||
+  bool done = names_file (stored, path) || strstr (task.pair, path) != NULL ||
     !instance_read (path, &instance) || instance_remove (apply, &instance);
 
   if (done)
@@ -128,13 +128,13 @@ instance_undo (struct apply *apply, const char *id)
 bool
 instance_remove_unused (struct apply *apply, bool only_incomplete)
 {
-  json_auto_t *paths = files_glob (instance_path ("*"));
+  AUTO (strings, paths) = files_glob_typed (instance_path ("*"));
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   bool done = volumes_list (&volumes);
   struct instance instance;
 
-  list_foreach (path, paths)
-    if (done && instance_read (json_string_value (path), &instance) &&
+  vector_foreach (path, paths)
+    if (done && instance_read (*path, &instance) &&
         (!only_incomplete || instance.url[0] == '\0') &&
         !is_used (apply, &volumes, instance.path))
       done = instance_remove (apply, &instance);
@@ -159,7 +159,7 @@ instance_use (struct apply *apply, const struct instance *instance)
 
   for (size_t i = 0; i < pair->count; i++)
     lines[i] = is_replaced (pair->lines[i].key, instance != NULL) ? "" : NULL;
-  text = edit_pair (pair, text_at (apply->files, pair->path), lines);
+  text = edit_pair (pair, lists_get (apply->files, pair->path), lines);
   /* The explicit default keeps duet-proxmox from adding a witness again. */
   if (instance == NULL)
     format_append (&text, "arbiter=client\n");
@@ -171,7 +171,7 @@ instance_use (struct apply *apply, const struct instance *instance)
     format_append (&text, CLUSTER_LINE);
   apply->changes_witness = true;
   waiting_set_step ("testing etcd from each host");
-  return step_run_all (
-           apply, json_pack ("{s:s, s:s}", "step", "etcd", "pair", text)) &&
+  return step_run_all (apply,
+                       (struct step_request){ .step = "etcd", .pair = text }) &&
     apply_use_pair (apply, text);
 }

@@ -2,8 +2,9 @@
 /*
  * load.c: reads the pair.conf and the keys that all hosts will get.
  */
+#include <glib.h>
+
 #include "apply.h"
-#include "duetctl/host/task.h"
 
 /* Takes PAIR, which may be NULL, and reads its keys.  Returns false after
  * printing an error.
@@ -30,69 +31,61 @@ load_pair (struct apply *apply, struct volume_conf *pair)
   for (size_t i = 1; i < apply->host_count; i++)
     if (apply->change->targets[i].node != NULL)
       apply->change->targets[i].node = apply->hosts[i].node;
-  json_decref (apply->files);
-  apply->files = shared_files_read (pair);
   apply->has_fresh_keys = false;
-  return apply->files != NULL;
+  return shared_files_read (pair, &apply->files);
 }
 
 bool
 apply_use_pair (struct apply *apply, const char *text)
 {
+  if (!g_utf8_validate (text, -1, NULL))
+    return fail_with (false, "the next pair.conf is not a text in UTF-8.");
   struct volume_conf *pair = edit_parse (text);
 
   if (pair == NULL)
     return false;
   if (apply->old_pair == NULL)
-    apply->old_pair = json_incref (json_object_get (apply->files, pair->path));
-  return load_pair (apply, pair) &&
-    json_object_set_new (apply->files, pair->path, json_string (text)) == 0;
+    apply->old_pair = format_text ("%s", lists_get (apply->files, pair->path));
+  if (!load_pair (apply, pair))
+    return false;
+  lists_set (&apply->files, pair->path, text);
+  return true;
 }
 
 void
 apply_clear (struct apply *apply)
 {
   conf_free (apply->pair);
-  json_decref (apply->files);
-  json_decref (apply->confirmed);
-  json_decref (apply->old_pair);
-  json_decref (apply->task);
+  pairs_clear (&apply->files);
+  flags_clear (&apply->confirmed);
+  free (apply->old_pair);
+  apply_task_clear (&apply->task);
   free (apply->new_key_name);
-  apply_foreach (host, apply)
-    json_decref (host->survey);
+  for (size_t i = 0; i < HOSTS_MAX; i++)
+    surveyed_host_clear (&apply->hosts[i].survey);
   *apply = (struct apply){ .change = apply->change,
                            .line = apply->line,
                            .leave_etcd = apply->leave_etcd };
 }
 
 struct apply_task
-apply_parse_task (const json_t *task)
+apply_read_task (enum task_kind kind)
 {
-  return (struct apply_task){
-    .peer_via = text_at (task, "peer_via"),
-    .pair = text_at (task, "pair"),
-    .old_pair = json_object_get (task, "old_pair"),
-    .confirmed = json_object_get (task, "confirmed"),
-    .key_name = string_at (task, "key_name"),
-    .volume = string_at (task, "volume"),
-    .setting = string_at (task, "setting"),
-    .changes_witness = is_true (task, "changes_witness"),
-    .witness = text_at (task, "witness"),
-  };
+  struct apply_task task = {};
+
+  task_read_typed (PAIR_NAME, kind, AS (apply_task, &task));
+  return task;
 }
 
 bool
 apply_load (struct apply *apply, const char *peer_via)
 {
   apply_clear (apply);
-  apply->task = task_read (PAIR_NAME, TASK_APPLY);
-  struct apply_task task = apply_parse_task (apply->task);
-
+  apply->task = apply_read_task (TASK_APPLY);
   apply->peer_via = peer_via != NULL ? peer_via : "ssh";
-  apply->confirmed = json_object ();
-  apply->key_name = task.key_name;
-  apply->changes_witness = task.changes_witness;
-  json_object_update (apply->confirmed, task.confirmed);
+  apply->key_name = apply->task.key_name;
+  apply->changes_witness = apply->task.changes_witness;
+  flags_set (&apply->confirmed, &apply->task.confirmed);
   return load_pair (apply, conf_files_read_pair ());
 }
 

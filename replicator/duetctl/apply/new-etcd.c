@@ -22,13 +22,13 @@ enum {
 typedef bool key_action (struct arbiter *arbiter, uint64_t volume);
 
 bool
-new_etcd_is_pending (const json_t *volume)
+new_etcd_is_pending (const struct surveyed_volume *volume)
 {
   unsigned count = 0;
 
   /* The differences have the old line and the new one. */
-  object_foreach (setting, is_new, surveyed_volume (volume).node)
-    count += strncmp (setting, "etcd=", strlen ("etcd=")) == 0;
+  vector_foreach (setting, volume->node)
+    count += strncmp (setting->key, "etcd=", strlen ("etcd=")) == 0;
   return count == 2;
 }
 
@@ -39,10 +39,10 @@ new_etcd_any_is_pending (const struct apply_volume *volume)
     new_etcd_is_pending (volume->entries[1]);
 }
 
-static const json_t *
+static const struct surveyed_volume *
 entry_with_copy (const struct apply_volume *volume)
 {
-  return volume->entries[!surveyed_volume (volume->entries[0]).has_copy];
+  return volume->entries[!volume->entries[0]->has_copy];
 }
 
 /* Repeats ACTION until it succeeds, if the volume gets an etcd.  After a
@@ -54,15 +54,14 @@ act_on_key (const struct apply *apply, const struct apply_volume *volume,
             key_action *action, const char *problem)
 {
   const char *name = volume->name;
-  const json_t *entry = entry_with_copy (volume);
-  uint64_t id = surveyed_volume (entry).id;
+  const struct surveyed_volume *entry = entry_with_copy (volume);
+  uint64_t id = strtoull (entry->id, NULL, 16);
   uint64_t until_ms = clock_ms () + (problem != NULL ? LIMIT_MS : 0);
   char error[CONF_ERROR];
   CLEANUP_FREE char *path = format_text ("%s/%s.conf", conf_folder (), name);
   /* The configuration that the volume will get. */
   CLEANUP_CONF struct volume_conf *conf = conf_parse_in_pair (
-    path, format_get_text (entry, "text"),
-    format_get_text (apply->files, apply->pair->path), error);
+    path, entry->text, lists_get (apply->files, apply->pair->path), error);
   bool done = id == 0 || conf == NULL || conf_find (conf, "etcd") == NULL;
   struct arbiter *arbiter = NULL;
 
@@ -81,10 +80,10 @@ act_on_key (const struct apply *apply, const struct apply_volume *volume,
 }
 
 bool
-new_etcd_reserve (const struct apply *apply, json_t *names)
+new_etcd_reserve (const struct apply *apply, struct pairs names)
 {
-  object_foreach (name, value, names) {
-    struct apply_volume volume = survey_find_nodes (apply, name);
+  vector_foreach (one, names) {
+    struct apply_volume volume = survey_find_nodes (apply, one->key);
 
     if (new_etcd_any_is_pending (&volume) &&
         !act_on_key (apply, &volume, arbiter_reserve,
@@ -104,7 +103,7 @@ new_etcd_leave_previous (struct apply *apply, const struct apply_volume *volume,
       (!apply->changes_witness && !new_etcd_any_is_pending (volume)))
     return true;
   return apply->leave_etcd (apply, volume->name,
-                            surveyed_volume (entry_with_copy (volume)).id,
+                            strtoull (entry_with_copy (volume)->id, NULL, 16),
                             has_left);
 }
 
@@ -129,13 +128,13 @@ has_generation (struct arbiter *arbiter, uint64_t volume)
 }
 
 bool
-new_etcd_wait_for_keys (const struct apply *apply, json_t *names)
+new_etcd_wait_for_keys (const struct apply *apply, struct pairs names)
 {
-  object_foreach (name, value, names) {
-    struct apply_volume volume = survey_find_nodes (apply, name);
+  vector_foreach (one, names) {
+    struct apply_volume volume = survey_find_nodes (apply, one->key);
 
     /* The volume may have been deleted since the survey. */
-    if (is_volume (name) &&
+    if (is_volume (one->key) &&
         !act_on_key (apply, &volume, has_generation,
                      "its nodes have not written its key to etcd"))
       return false;

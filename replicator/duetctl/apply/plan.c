@@ -9,54 +9,52 @@
 #include "duetctl/host/maintenance.h"
 #include "duetctl/run/reach.h"
 
-#define volumes_of(host) surveyed_host ((host)->survey).volumes
-
-json_t *
+struct pairs
 plan_volumes (const struct apply *apply)
 {
-  json_t *names = json_object ();
+  struct pairs names = {};
 
   apply_foreach (host, apply)
-    object_foreach (name, entry, volumes_of (host))
-      if (id_at (names, name) == 0)
-        json_object_set_new (names, name,
-                             json_string (surveyed_volume (entry).id_text));
+    vector_foreach (entry, host->survey.volumes) {
+      const char *id = lists_get (names, entry->name);
+
+      if (id == NULL || id[0] == '\0')
+        lists_set (&names, entry->name, entry->id);
+    }
   apply_foreach (host, apply)
-    object_foreach (name, entry, volumes_of (host))
-      if (surveyed_volume (entry).skipped != NULL)
-        json_object_del (names, name);
+    vector_foreach (entry, host->survey.volumes)
+      if (entry->skipped != NULL)
+        lists_set (&names, entry->name, NULL);
   return names;
 }
 
-json_t *
-plan_single_copies (const struct apply *apply)
+void
+plan_add_single_copies (const struct apply *apply, struct flags *names)
 {
-  json_auto_t *all = plan_volumes (apply);
-  json_t *names = json_object ();
+  AUTO (pairs, all) = plan_volumes (apply);
 
-  object_foreach (name, value, all) {
-    struct apply_volume volume = survey_find_nodes (apply, name);
+  vector_foreach (one, all) {
+    struct apply_volume volume = survey_find_nodes (apply, one->key);
 
-    if (surveyed_volume (volume.entries[0]).has_copy !=
-        surveyed_volume (volume.entries[1]).has_copy)
-      json_object_set_new (names, name, json_true ());
+    if (volume.entries[0]->has_copy != volume.entries[1]->has_copy)
+      flags_put (names, one->key, true);
   }
-  return names;
 }
 
 /* ----------------------------------------------------------------- checks */
 
 /* Does the skipped VOLUME use a key file that gets new keys? */
 static bool
-loses_key (const struct apply *apply, const json_t *volume)
+loses_key (const struct apply *apply, const struct surveyed_volume *volume)
 {
   static const char *const keys[] = { "tls-psk", "nbd-tls-psk" };
+  const char *used[] = { volume->psk, volume->nbd_psk };
 
   for (size_t i = 0;
        i < 2 && (apply->key_name != NULL || apply->has_fresh_keys); i++) {
     const char *path = conf_value (apply->pair, keys[i]);
 
-    if (path != NULL && strcmp (path, format_get_text (volume, keys[i])) == 0)
+    if (path != NULL && used[i] != NULL && strcmp (path, used[i]) == 0)
       return true;
   }
   return false;
@@ -64,23 +62,23 @@ loses_key (const struct apply *apply, const json_t *volume)
 
 /* May the arbiter of a volume change while its nodes are not connected? */
 static bool
-may_change_arbiter (const struct apply *apply, const json_t *other)
+may_change_arbiter (const struct apply *apply,
+                    const struct surveyed_volume *other)
 {
   /* A cluster has made its own check, before it has installed the next etcd. */
   if (conf_is_cluster (apply->pair))
     return true;
   /* An interrupted command may have stopped or changed the OTHER node. */
-  return surveyed_host (apply->hosts[0].survey).is_applying &&
-    surveyed_volume (other).has_copy;
+  return apply->hosts[0].survey.is_applying && other->has_copy;
 }
 
 static bool
 check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
 {
-  const json_t *volume = nodes->entries[i], *other = nodes->entries[1 - i];
+  const struct surveyed_volume *volume = nodes->entries[i],
+                               *other = nodes->entries[1 - i];
   const char *name = nodes->name, *here = nodes->hosts[i]->node->name;
-  bool is_connected = node_state_of (surveyed_volume (volume).status)
-                        .is_connected;
+  bool is_connected = volume->status.state.is_connected;
 
   if (loses_key (apply, volume))
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
@@ -109,16 +107,16 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
 static bool
 may_restart (const struct apply_volume *volume, int i)
 {
-  const json_t *entry = volume->entries[i];
-  struct node_state node = node_state_of (surveyed_volume (entry).status);
+  const struct surveyed_volume *entry = volume->entries[i];
+  struct node_state node = entry->status.state;
 
   if (!survey_needs_restart (entry) || !node.is_in_sync || node.lacks_etcd)
     return true;
-  json_auto_t *maintenance = maintenance_load ();
+  AUTO (maintenance, maintenance) = maintenance_load_typed ();
   enum gate_answer answer = GATE_ASK (
     GATE_RESTART, .own = GATE_CURRENT, .other = GATE_CURRENT,
-    .other_is_in_maintenance = maintenance_has_host (
-      maintenance, volume->hosts[1 - i]->node->name));
+    .other_is_in_maintenance = maintenance_has_host_typed (
+      &maintenance, volume->hosts[1 - i]->node->name));
 
   return answer == GATE_OPEN ||
     fail_with (false, "%s: its node on %s must restart, but %s.", volume->name,
@@ -140,11 +138,11 @@ plan_check_maintenance (const struct apply *apply,
 static bool
 check_task (const struct apply *apply, const struct apply_host *host)
 {
-  if (host == apply->hosts || !surveyed_host (host->survey).is_applying)
+  if (host == apply->hosts || !host->survey.is_applying)
     return true;
   if (apply->change->request.is_cluster &&
       (apply->change->request.kind != REQUEST_RESUME ||
-       json_object_size (surveyed_host (host->survey).files) == 0))
+       host->survey.files.count == 0))
     return true;
   return fail_with (false, "this command is not complete on %s.  Run it there.",
                     host->node->name);
@@ -154,7 +152,7 @@ static bool
 check_host (const struct apply *apply, const struct apply_host *host)
 {
   const char *name = host->node->name;
-  const char *found = format_get_text (host->survey, "node");
+  const char *found = host->survey.node;
 
   if (strcmp (found, name) != 0)
     return fail_with (false, "%s %s leads to %s instead of %s.",
@@ -166,7 +164,7 @@ bool
 plan_check_same_files (const struct apply *apply)
 {
   apply_foreach (host, apply)
-    if (json_object_size (surveyed_host (host->survey).files) > 0)
+    if (host->survey.files.count > 0)
       return fail_with (false,
                         "pair.conf or a key differs on %s.  First run duetctl "
                         "apply on the host with the right files.",
@@ -183,15 +181,16 @@ check_setting (const struct apply *apply)
   if (!plan_check_same_files (apply))
     return false;
   apply_foreach (host, apply) {
-    const json_t *entry = survey_volume (host->survey, apply->volume);
-    const char *why = surveyed_volume (entry).converts
+    const struct surveyed_volume *entry = survey_volume (&host->survey,
+                                                         apply->volume);
+    const char *why = entry->converts
       ? "it does not inherit from pair.conf: run duetctl apply first"
-      : surveyed_volume (entry).skipped;
+      : entry->skipped;
 
     if (why != NULL)
       return fail_with (false, "%s on %s: %s.", apply->volume, host->node->name,
                         why);
-    is_found |= entry != NULL;
+    is_found |= entry->exists;
   }
   return is_found ||
     fail_with (false, "there is no volume %s.  See: duetctl list",
@@ -204,13 +203,14 @@ plan_check (const struct apply *apply)
   if (apply->volume != NULL && !check_setting (apply))
     return false;
   apply_foreach (host, apply) {
-    object_foreach (name, entry, volumes_of (host)) {
+    vector_foreach (entry, host->survey.volumes) {
+      const char *name = entry->name;
       struct apply_volume volume = survey_find_nodes (apply, name);
 
       /* In a cluster, this may be a host without a copy. */
-      if (surveyed_volume (entry).refused != NULL)
+      if (entry->refused != NULL)
         return fail_with (false, "%s on %s: %s", name, host->node->name,
-                          surveyed_volume (entry).refused);
+                          entry->refused);
       if (!check_node (apply, &volume, host == volume.hosts[1]) ||
           !plan_check_maintenance (apply, &volume))
         return false;
@@ -224,16 +224,17 @@ plan_check (const struct apply *apply)
 bool
 plan_check_connected (const struct apply *apply)
 {
-  json_auto_t *names = plan_volumes (apply);
+  AUTO (pairs, names) = plan_volumes (apply);
 
-  if (surveyed_host (apply->hosts[0].survey).is_applying)
+  if (apply->hosts[0].survey.is_applying)
     return true;
   apply_foreach (host, apply)
-    object_foreach (name, value, names) {
-      const json_t
-        *status = surveyed_volume (survey_volume (host->survey, name)).status;
+    vector_foreach (one, names) {
+      const char *name = one->key;
+      const struct node_state *node = &survey_volume (&host->survey, name)
+                                         ->status.state;
 
-      if (json_is_object (status) && !node_state_of (status).is_connected)
+      if (node->answers && !node->is_connected)
         return fail_with (false,
                           "%s: the witness can change only while the nodes are "
                           "connected.  See: duetctl status %s",
@@ -246,13 +247,13 @@ plan_check_connected (const struct apply *apply)
 
 /* Prints the settings of a node that are new, or those that are old. */
 static void
-show_settings (const json_t *volume, bool new)
+show_settings (const struct surveyed_volume *volume, bool new)
 {
   const char *title = new ? " with" : " without";
 
-  object_foreach (setting, is_new, surveyed_volume (volume).node)
-    if (json_is_true (is_new) == new) {
-      printf ("%s %s", title, setting);
+  vector_foreach (setting, volume->node)
+    if (setting->value == new) {
+      printf ("%s %s", title, setting->key);
       title = "";
     }
 }
@@ -261,13 +262,14 @@ show_settings (const json_t *volume, bool new)
  * are none.
  */
 static bool
-show_steps (const char *host, const char *name, const json_t *volume)
+show_steps (const char *host, const char *name,
+            const struct surveyed_volume *volume)
 {
-  bool converts = surveyed_volume (volume).converts;
-  bool edits = surveyed_volume (volume).edits;
-  bool starts = !surveyed_volume (volume).runs;
+  bool converts = volume->converts;
+  bool edits = volume->edits;
+  bool starts = !volume->runs;
   bool restarts = survey_needs_restart (volume);
-  bool reloads = json_object_size (surveyed_volume (volume).proxy) > 0;
+  bool reloads = volume->proxy.count > 0;
 
   if (converts)
     printf ("%s: on %s, remove the shared settings from %s.conf\n", name, host,
@@ -276,13 +278,12 @@ show_steps (const char *host, const char *name, const json_t *volume)
     printf ("%s: on %s, change %s.conf\n", name, host, name);
   if (starts)
     printf ("%s: on %s, %sstart the node\n", name, host,
-            volume == NULL ? "add the volume and " : "");
+            !volume->exists ? "add the volume and " : "");
   if (restarts) {
     printf ("%s: on %s, restart the node", name, host);
     show_settings (volume, true);
     show_settings (volume, false);
-    printf ("%s\n",
-            surveyed_volume (volume).has_old_keys ? " (changed keys)" : "");
+    printf ("%s\n", volume->has_old_keys ? " (changed keys)" : "");
   }
   if (reloads)
     printf ("%s: on %s, reload the proxy\n", name, host);
@@ -290,30 +291,29 @@ show_steps (const char *host, const char *name, const json_t *volume)
 }
 
 static void
-show_own_settings (const char *name, const json_t *volume)
+show_own_settings (const char *name, const struct surveyed_volume *volume)
 {
-  object_foreach (key, value, surveyed_volume (volume).own)
-    if (inherit_is_for_new_volumes (key))
-      printf ("%s: %s= in pair.conf is only for new volumes\n", name, key);
+  vector_foreach (own, volume->own)
+    if (inherit_is_for_new_volumes (own->key))
+      printf ("%s: %s= in pair.conf is only for new volumes\n", name, own->key);
     else
-      printf ("%s: keeps %s=%s, because %s.conf has this line\n", name, key,
-              json_string_value (value), name);
+      printf ("%s: keeps %s=%s, because %s.conf has this line\n", name,
+              own->key, own->value, name);
 }
 
 static bool
 show_volume (const struct apply *apply, const char *name)
 {
   struct apply_volume volume = survey_find_nodes (apply, name);
-  int source = !surveyed_volume (volume.entries[0]).has_copy;
+  int source = !volume.entries[0]->has_copy;
   bool any = false;
 
-  show_own_settings (name, volume.entries[volume.entries[0] == NULL]);
+  show_own_settings (name, volume.entries[!volume.entries[0]->exists]);
   for (int i = 0; i < CONF_NODES; i++)
     any |= show_steps (volume.hosts[i]->node->name, name, volume.entries[i]);
   if (converge_stops_both (apply, &volume))
     printf ("%s: clients wait while both nodes restart\n", name);
-  if (!surveyed_volume (volume.entries[source]).has_copy ||
-      surveyed_volume (volume.entries[1 - source]).has_copy)
+  if (!volume.entries[source]->has_copy || volume.entries[1 - source]->has_copy)
     return any;
   printf ("%s: copy data and snapshots from %s to %s, which has no copy\n",
           name, volume.hosts[source]->node->name,
@@ -368,28 +368,29 @@ plan_show_retired (const struct change *change)
 bool
 plan_show (const struct apply *apply)
 {
-  json_auto_t *names = plan_volumes (apply);
-  json_auto_t *single = plan_single_copies (apply);
+  AUTO (pairs, names) = plan_volumes (apply);
+  AUTO (flags, single) = {};
   bool any = apply->key_name != NULL;
 
   apply_foreach (host, apply) {
-    if (host != apply->hosts && surveyed_host (host->survey).is_applying) {
+    if (host != apply->hosts && host->survey.is_applying) {
       printf ("replace the interrupted command on %s\n", host->node->name);
       any = true;
     }
-    object_foreach (name, value, surveyed_host (host->survey).files)
+    vector_foreach (file, host->survey.files)
       if (host != apply->hosts) {
-        printf ("copy %s to %s\n", name, host->node->name);
+        printf ("copy %s to %s\n", file->key, host->node->name);
         any = true;
       }
-    object_foreach (name, value, volumes_of (host))
-      if (surveyed_volume (value).skipped != NULL)
-        printf ("%s: skipped, because on %s %s\n", name, host->node->name,
-                surveyed_volume (value).skipped);
+    vector_foreach (entry, host->survey.volumes)
+      if (entry->skipped != NULL)
+        printf ("%s: skipped, because on %s %s\n", entry->name,
+                host->node->name, entry->skipped);
   }
-  object_foreach (name, value, names)
-    any |= show_volume (apply, name);
-  if (json_object_size (single) > 0)
+  vector_foreach (one, names)
+    any |= show_volume (apply, one->key);
+  plan_add_single_copies (apply, &single);
+  if (single.count > 0)
     printf ("If a lost copy had newer writes, these writes are lost.\n");
   if (apply->key_name != NULL)
     printf ("replace the keys; each node restarts three times while its peer "

@@ -3,6 +3,8 @@
  * shared-files.c: reads and writes the files that are the same on both hosts,
  * and replaces the pre-shared keys in them.
  */
+#include <glib.h>
+
 #include "apply.h"
 #include "base/fileio.h"
 #include "conf/inherit.h"
@@ -19,11 +21,26 @@ shared_files_is_key (const struct conf_line *line)
   return false;
 }
 
-static bool
-add_file (json_t *files, const char *path)
+char *
+shared_files_text (const char *path)
 {
-  if (json_object_set_new (files, path, conf_files_text (path)) == 0)
+  char *text = conf_files_text_typed (path);
+
+  if (text == NULL || g_utf8_validate (text, -1, NULL))
+    return text;
+  free (text);
+  return NULL;
+}
+
+static bool
+add_file (struct pairs *files, const char *path)
+{
+  CLEANUP_FREE char *text = shared_files_text (path);
+
+  if (text != NULL) {
+    lists_set (files, path, text);
     return true;
+  }
   complain ("%s: %s.", path,
             access (path, R_OK) == -1 ? strerror (errno)
                                       : "this is not a text in UTF-8");
@@ -34,7 +51,7 @@ add_file (json_t *files, const char *path)
  * replaces.
  */
 static bool
-add_keys (json_t *files, const struct volume_conf *conf,
+add_keys (struct pairs *files, const struct volume_conf *conf,
           const struct volume_conf *pair)
 {
   for (size_t i = 0; i < conf->count; i++) {
@@ -48,31 +65,32 @@ add_keys (json_t *files, const struct volume_conf *conf,
   return true;
 }
 
-json_t *
-shared_files_read (const struct volume_conf *pair)
+bool
+shared_files_read (const struct volume_conf *pair, struct pairs *files)
 {
-  json_auto_t *files = json_object ();
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+
+  pairs_clear (files);
   bool good = add_keys (files, pair, NULL) && volumes_list (&volumes);
 
   for (size_t i = 0; good && i < volumes.count; i++) {
     const struct volume_conf *conf = volumes.list[i].conf;
-    json_auto_t *text = conf != NULL ? conf_files_text (conf->path) : NULL;
+    CLEANUP_FREE char *text = conf != NULL ? shared_files_text (conf->path)
+                                           : NULL;
 
-    if (text != NULL &&
-        inherit_is_of_pair (conf, json_string_value (text), pair))
+    if (text != NULL && inherit_is_of_pair (conf, text, pair))
       good = add_keys (files, conf, conf->pair == NULL ? pair : NULL);
   }
   /* The files are written in this order, so pair.conf names no missing key. */
-  return good && add_file (files, pair->path) ? json_incref (files) : NULL;
+  return good && add_file (files, pair->path);
 }
 
 bool
-shared_files_commit (json_t *files)
+shared_files_commit (struct pairs files)
 {
-  object_foreach (path, text, files)
-    if (fileio_commit (path) == -1)
-      return fail_with (false, "%s cannot be synced: %s", path,
+  vector_foreach (file, files)
+    if (fileio_commit (file->key) == -1)
+      return fail_with (false, "%s cannot be synced: %s", file->key,
                         strerror (errno));
   return true;
 }
@@ -102,13 +120,13 @@ shared_files_new_key_name (void)
   return format_text ("duet-%s", hex);
 }
 
-json_t *
+char *
 shared_files_new_key (const char *name)
 {
   char hex[2 * KEY_BYTES + 1];
 
   shared_files_random_hex (hex, KEY_BYTES);
-  return json_sprintf ("%s:%s\n", name, hex);
+  return format_text ("%s:%s\n", name, hex);
 }
 
 /* In a cluster, the keys keep their names.  A proxy on a host without a copy
@@ -124,14 +142,13 @@ shared_files_replace_keys (struct apply *apply)
   for (size_t i = 0; i < 2; i++) {
     if (paths[i] == NULL)
       continue;
-    const char *old = text_at (apply->files, paths[i]);
+    const char *old = lists_get (apply->files, paths[i]);
     int length = (int) strcspn (old, ":\n");
     bool keeps_name = conf_is_cluster (apply->pair) && old[length] == ':';
+    CLEANUP_FREE char *key = shared_files_new_key (
+      keeps_name ? files_text ("%.*s", length, old) : name);
 
-    json_object_set_new (
-      apply->files, paths[i],
-      shared_files_new_key (keeps_name ? files_text ("%.*s", length, old)
-                                       : name));
+    lists_set (&apply->files, paths[i], key);
   }
   /* These keys also end an interrupted --new-keys. */
   apply->key_name = NULL;
@@ -150,24 +167,23 @@ stage_of (const char *text, const char *name)
   return strchr (text, ':') != strrchr (text, ':') ? STAGE_USED : STAGE_ONLY;
 }
 
-/* Returns the key file TEXT in its next stage. */
-static json_t *
+/* Returns the key file TEXT in its next stage.  The caller frees it. */
+static char *
 next_stage (const char *text, const char *name)
 {
   const char *line = strstr (text, name);
   int length;
 
   if (line == NULL) {
-    json_auto_t *key = shared_files_new_key (name);
+    CLEANUP_FREE char *key = shared_files_new_key (name);
 
-    return json_sprintf (
+    return format_text (
       "%s%s%s", text,
-      *text == '\0' || text[strlen (text) - 1] == '\n' ? "" : "\n",
-      json_string_value (key));
+      *text == '\0' || text[strlen (text) - 1] == '\n' ? "" : "\n", key);
   }
   length = (int) strcspn (line, "\n");
   /* The new key moves to the top.  The lines after it are dropped. */
-  return json_sprintf ("%.*s\n%.*s", length, line, (int) (line - text), text);
+  return format_text ("%.*s\n%.*s", length, line, (int) (line - text), text);
 }
 
 const char *
@@ -187,18 +203,19 @@ shared_files_advance_keys (struct apply *apply)
   for (size_t i = 0; i < 2; i++) {
     enum stage stage = paths[i] == NULL
       ? STAGE_ONLY
-      : stage_of (format_get_text (apply->files, paths[i]), apply->key_name);
+      : stage_of (lists_get (apply->files, paths[i]), apply->key_name);
 
     first = stage < first ? stage : first;
   }
   for (size_t i = 0; i < 2 && first != STAGE_ONLY; i++) {
-    const char *text = paths[i] != NULL
-      ? format_get_text (apply->files, paths[i])
-      : NULL;
+    const char *text = paths[i] != NULL ? lists_get (apply->files, paths[i])
+                                        : NULL;
 
-    if (text != NULL && stage_of (text, apply->key_name) == first)
-      json_object_set_new (apply->files, paths[i],
-                           next_stage (text, apply->key_name));
+    if (text != NULL && stage_of (text, apply->key_name) == first) {
+      CLEANUP_FREE char *next = next_stage (text, apply->key_name);
+
+      lists_set (&apply->files, paths[i], next);
+    }
   }
   return descriptions[first];
 }

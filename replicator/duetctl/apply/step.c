@@ -6,7 +6,6 @@
  */
 #include "apply.h"
 #include "duetctl/host/applied.h"
-#include "duetctl/host/task.h"
 
 /* Checks that no other volume has the ports of the new file PATH with TEXT.
  * After an interrupted rename, the volume is here under its other name.
@@ -37,7 +36,8 @@ store_conf (const char *name, const char *text)
 {
   CLEANUP_FREE char *path = conf_path (name);
 
-  return path != NULL && (is_volume (name) || check_ports (name, path, text)) &&
+  return path != NULL && text != NULL &&
+    (is_volume (name) || check_ports (name, path, text)) &&
     conf_files_write (path, text);
 }
 
@@ -65,36 +65,17 @@ forget_instance (const char *id, bool keeps_file)
   return keeps_file ? instance_remove_member (id) : instance_delete_file (id);
 }
 
-/* Each step uses only some of the fields.  survey.c parses its own request. */
-struct step_request {
-  const char *step, *volume;
-  const char *text;    /* of VOLUME.conf */
-  const char *pair;    /* the text of pair.conf */
-  const char *witness; /* the id of an instance of etcd */
-  json_t *files;
-  bool keeps_edits, keeps_file;
-};
-
-static struct step_request
-parse_request (const json_t *request)
+static const char *
+volume_of (const struct step_request *request)
 {
-  return (struct step_request){
-    .step = format_get_text (request, "step"),
-    .volume = format_get_text (request, "volume"),
-    .text = format_get_text (request, "text"),
-    .pair = format_get_text (request, "pair"),
-    .witness = format_get_text (request, "witness"),
-    .files = json_object_get (request, "files"),
-    .keeps_edits = is_true (request, "keeps_edits"),
-    .keeps_file = is_true (request, "keeps_file"),
-  };
+  return request->volume != NULL ? request->volume : "-";
 }
 
 /* Carries out any step but the survey. */
 static bool
 carry_out (const struct step_request *request)
 {
-  const char *step = request->step, *name = request->volume;
+  const char *step = request->step, *name = volume_of (request);
 
   if (strcmp (step, "files") == 0) {
     bool is_stored = applied_store (request->files, request->keeps_edits);
@@ -126,26 +107,24 @@ carry_out (const struct step_request *request)
   return false;
 }
 
-static json_t *
-ask_here (const json_t *request)
+/* The answer does not exist if the step has failed. */
+static struct surveyed_host
+ask_here (const struct step_request *request)
 {
-  struct step_request parsed = parse_request (request);
-
-  if (strcmp (parsed.step, "survey") == 0)
+  if (strcmp (request->step, "survey") == 0)
     return survey_host (request);
-  return carry_out (&parsed) ? json_object () : NULL;
+  return (struct surveyed_host){ .exists = carry_out (request) };
 }
 
 /* A node of a cluster must not start while its host sets the files aside.  On
  * the command's own host, converge_volume has the volume's lock.
  */
-static json_t *
-answer_other_host (const json_t *request)
+static struct surveyed_host
+answer_other_host (const struct step_request *request)
 {
-  struct step_request parsed = parse_request (request);
-  const char *name = parsed.volume;
-  bool starts = strcmp (parsed.step, "start") == 0 ||
-    strcmp (parsed.step, "restart") == 0;
+  const char *name = volume_of (request);
+  bool starts = strcmp (request->step, "start") == 0 ||
+    strcmp (request->step, "restart") == 0;
   CLEANUP_CONF struct volume_conf *conf = starts ? volume_read_conf (name)
                                                  : NULL;
 
@@ -153,60 +132,56 @@ answer_other_host (const json_t *request)
     return ask_here (request);
   CLEANUP_CLOSE int lock = task_lock (name, false);
 
-  return lock != -1 ? ask_here (request) : NULL;
+  return lock != -1 ? ask_here (request) : (struct surveyed_host){};
 }
 
 int
 step_answer (void)
 {
-  json_auto_t *request = json_loadf (stdin, 0, NULL);
-  json_auto_t *answer = answer_other_host (request);
+  AUTO (step_request, request) = {};
 
-  /* A failed step is an answer too, so that it differs from a failed ssh. */
-  terminal_show_json (answer != NULL ? answer : json_false ());
+  remote_read_input (AS (step_request, &request));
+  AUTO (step_reply, reply) = { .host = answer_other_host (&request) };
+
+  terminal_show_json_typed (AS (step_reply, &reply));
   return EXIT_OK;
 }
 
-static json_t *
+static struct surveyed_host
 ask_host (struct apply *apply, const struct apply_host *host,
-          const json_t *request)
+          const struct step_request *request)
 {
-  json_t *answer;
+  struct step_reply reply = {};
 
   if (host == apply->hosts)
     return ask_here (request);
-  answer = remote_send (apply->peer_via, host->node,
-                        WORDS ("apply", "--second"), request);
-  if (json_is_object (answer))
-    return answer;
-  if (answer == NULL) {
+  if (!remote_send_typed (
+        apply->peer_via, host->node, WORDS ("apply", "--second"),
+        AS (step_request, request), AS (step_reply, &reply))) {
     apply->peer_is_lost = true;
     complain ("%s does not answer \"duetctl apply\".  Check that it runs, and "
               "that it has the same version of duet.",
               host->node->name);
   }
-  else
+  else if (!reply.host.exists)
     complain ("the error above has occurred on %s.", host->node->name);
-  json_decref (answer);
-  return NULL;
+  return reply.host;
 }
 
 bool
-step_run (struct apply *apply, const struct apply_host *host, json_t *request)
+step_run (struct apply *apply, const struct apply_host *host,
+          struct step_request request)
 {
-  json_auto_t *answer = ask_host (apply, host, request);
+  AUTO (surveyed_host, answer) = ask_host (apply, host, &request);
 
-  json_decref (request);
-  return answer != NULL;
+  return answer.exists;
 }
 
 bool
-step_run_all (struct apply *apply, json_t *request)
+step_run_all (struct apply *apply, struct step_request request)
 {
-  json_auto_t *shared = request;
-
   apply_foreach (host, apply)
-    if (!step_run (apply, host, json_incref (shared)))
+    if (!step_run (apply, host, request))
       return false;
   return true;
 }
@@ -215,15 +190,15 @@ bool
 step_replace_tasks (struct apply *apply)
 {
   apply_foreach (host, apply)
-    if (host != apply->hosts && surveyed_host (host->survey).is_applying &&
-        !step_run (apply, host, json_pack ("{s:s}", "step", "replace")))
+    if (host != apply->hosts && host->survey.is_applying &&
+        !step_run (apply, host, (struct step_request){ .step = "replace" }))
       return false;
   return true;
 }
 
 bool
 step_run_on_nodes (const char *via, const struct conf_node *peer,
-                   json_t *request)
+                   struct step_request request)
 {
   struct apply apply = { .hosts[1].node = peer,
                          .host_count = 1 + (peer != NULL),
@@ -238,18 +213,23 @@ step_survey (struct apply *apply, const char *volume)
   /* Before the change begins, pair.conf still names the lost etcd. */
   bool etcd_moves = apply->has_new_addresses ||
     (apply->has_lost_etcd && !apply->change->has_begun);
-  json_auto_t *request = json_pack (
-    "{s:s, s:O, s:s*, s:s*, s:b}", "step", "survey", "files", apply->files,
-    "volume", volume != NULL ? volume : apply->volume, "setting",
-    apply->setting, "etcd_moves", etcd_moves);
+  const struct step_request request = {
+    .step = "survey",
+    .files = apply->files,
+    .volume = volume != NULL ? volume : apply->volume,
+    .setting = apply->setting,
+    .etcd_moves = etcd_moves,
+  };
 
   for (size_t i = 0; i < apply->host_count; i++) {
     struct apply_host *host = &apply->hosts[i];
 
-    json_decref (host->survey);
-    host->survey = host->is_bare ? json_pack ("{s:s}", "node", host->node->name)
-                                 : ask_host (apply, host, request);
-    if (host->survey == NULL)
+    surveyed_host_clear (&host->survey);
+    host->survey = host->is_bare
+      ? (struct surveyed_host){ .exists = true,
+                                .node = lists_copy_text (host->node->name) }
+      : ask_host (apply, host, &request);
+    if (!host->survey.exists)
       return false;
   }
   return true;

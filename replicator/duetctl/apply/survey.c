@@ -10,7 +10,6 @@
 #include "arbiter/arbiter.h"
 #include "conf/inherit.h"
 #include "conf/server-command.h"
-#include "duetctl/host/task.h"
 #include "duetctl/host/unit-state.h"
 #include "duetctl/volume/create.h"
 
@@ -20,9 +19,9 @@ enum { ETCD_ATTEMPTS = 10 };
 struct wanted {
   struct volume_conf *pair;
   const char *pair_text;
-  json_t *changed_files; /* their paths, as keys */
-  const char *setting;   /* for the surveyed volume, or NULL */
-  bool etcd_moves;       /* the command tests the next etcd itself */
+  struct flags changed_files;
+  const char *setting; /* for the surveyed volume, or NULL */
+  bool etcd_moves;     /* the command tests the next etcd itself */
 };
 
 /* -------------------------------------------------------------- processes */
@@ -31,7 +30,7 @@ struct wanted {
  * restart.  PREVIOUS is the word before it.
  */
 static void
-add_setting (json_t *settings, const char *previous, const char *word)
+add_setting (struct flags *settings, const char *previous, const char *word)
 {
   /* The first three matter only at a start.  The others are changed or added
    * when the unit starts.
@@ -43,44 +42,31 @@ add_setting (json_t *settings, const char *previous, const char *word)
     if (strncmp (word, ignored[i], strlen (ignored[i])) == 0)
       return;
   if (strcmp (previous, "-p") == 0)
-    json_object_set_new (settings, files_text ("nbd-port=%s", word),
-                         json_true ());
+    flags_put (settings, files_text ("nbd-port=%s", word), true);
   else if (strchr (word, '=') != NULL)
-    json_object_set_new (settings, word, json_true ());
+    flags_put (settings, word, true);
 }
 
-/* Returns the settings of the process PID as the keys of an object. */
-static json_t *
-running_settings (long pid)
-{
-  json_t *settings = json_object ();
-  json_auto_t *words = unit_state_command (pid);
-  const char *previous = "";
-
-  list_foreach (word, words) {
-    add_setting (settings, previous, json_string_value (word));
-    previous = json_string_value (word);
-  }
-  return settings;
-}
-
-/* Returns an object with the settings that differ between COMMAND and the
- * process PID.  A new setting is true, and an old one is false.
+/* Returns the settings that differ between COMMAND and the process PID.  A new
+ * setting is true, and an old one is false.
  */
-static json_t *
+static struct flags
 differences (const struct command *command, long pid)
 {
-  json_t *result = json_object ();
-  json_auto_t *running = NULL;
+  struct flags result = {};
+  AUTO (flags, running) = {};
 
   if (pid == 0)
     return result;
+  AUTO (strings, words) = unit_state_command (pid);
+
   for (size_t i = 1; i < command->count; i++)
-    add_setting (result, command->words[i - 1], command->words[i]);
-  running = running_settings (pid);
-  object_foreach (word, value, running)
-    if (json_object_del (result, word) == -1)
-      json_object_set_new (result, word, json_false ());
+    add_setting (&result, command->words[i - 1], command->words[i]);
+  for (size_t i = 0; i < words.count; i++)
+    add_setting (&running, i > 0 ? words.at[i - 1] : "", words.at[i]);
+  vector_foreach (one, running)
+    if (!flags_remove (&result, one->key))
+      flags_put (&result, one->key, false);
   return result;
 }
 
@@ -101,7 +87,7 @@ lacks_key (const struct wanted *wanted, const struct volume_conf *conf)
 {
   for (size_t i = 0; i < conf->count; i++)
     if (shared_files_is_key (&conf->lines[i]) &&
-        is_true (wanted->changed_files, conf->lines[i].value))
+        flags_is_set (wanted->changed_files, conf->lines[i].value))
       return true;
   return false;
 }
@@ -124,11 +110,11 @@ has_old_keys (const struct wanted *wanted, const struct volume_conf *conf,
 
 /* ---------------------------------------------------------------- volumes */
 
-/* Returns the settings of pair.conf that CONF does not follow, as keys. */
-static json_t *
+/* Returns the settings of pair.conf that CONF does not follow. */
+static struct pairs
 own_settings (const struct volume_conf *conf, const struct volume_conf *pair)
 {
-  json_t *own = json_object ();
+  struct pairs own = {};
 
   for (size_t i = 0; i < pair->count; i++) {
     const char *key = pair->lines[i].key;
@@ -139,7 +125,7 @@ own_settings (const struct volume_conf *conf, const struct volume_conf *pair)
 
     if (!has_port && !inherit_is_for_hosts (key) &&
         !inherit_is_same (conf, pair, key))
-      json_object_set_new (own, key, json_string (value != NULL ? value : ""));
+      lists_set (&own, key, value != NULL ? value : "");
   }
   return own;
 }
@@ -157,28 +143,28 @@ missing_certificate (const struct wanted *wanted)
     const struct conf_line *line = conf_find (wanted->pair, keys[i]);
 
     if (line != NULL && access (line->value, F_OK) == -1 &&
-        !is_true (wanted->changed_files, line->value))
+        !flags_is_set (wanted->changed_files, line->value))
       return line;
   }
   return NULL;
 }
 
 /* Returns the differences of the node, whose process is PID. */
-static json_t *
+static struct flags
 node_differences (const struct command *command, long pid, const char *psk,
                   const char *control)
 {
-  json_t *result = differences (command, pid);
+  struct flags result = differences (command, pid);
 
   /* If the key file has DOS line ends, nbdkit gets a converted copy. */
   if (psk != NULL &&
-      json_object_del (result, files_text ("--tls-psk=%s.keys", control)) == 0)
-    json_object_del (result, files_text ("--tls-psk=%s", psk));
+      flags_remove (&result, files_text ("--tls-psk=%s.keys", control)))
+    flags_remove (&result, files_text ("--tls-psk=%s", psk));
   return result;
 }
 
 /* Describes the volume NAME, which gets the configuration CONF. */
-static json_t *
+static struct surveyed_volume
 describe (const struct wanted *wanted, const char *name,
           const struct volume_conf *conf)
 {
@@ -194,7 +180,7 @@ describe (const struct wanted *wanted, const char *name,
   long pid = units_main_pid ("duet", name);
   char id[ID_TEXT] = "", why[POOL_WHY];
   bool has_copy;
-  json_t *entry;
+  struct surveyed_volume entry = {};
 
   if (file == NULL || control == NULL)
     abort ();
@@ -203,20 +189,24 @@ describe (const struct wanted *wanted, const char *name,
   if (error == NULL && pools_is_missing_for (conf, why))
     error = why;
   if (error != NULL)
-    entry = json_pack ("{s:s}", "refused", error);
-  else
-    entry = json_pack (
-      "{s:o, s:b, s:s, s:b, s:o, s:o, s:b, s:o*}", "own",
-      own_settings (conf, wanted->pair), "has_copy", has_copy, "id", id, "runs",
-      pid != 0 && units_are_enabled (name), "node",
-      node_differences (node, pid, psk, control), "proxy",
-      differences (proxy, units_main_pid ("duetproxy", name)), "old_keys",
-      pid != 0 && has_old_keys (wanted, conf, control), "status",
-      ask_status_quietly (control));
-  if (conf_is_cluster (conf))
-    json_object_set_new (entry, "hosts",
-                         json_pack ("[s, s]", conf->nodes[0].name,
-                                    conf->nodes[conf->node_count - 1].name));
+    entry.refused = lists_copy_text (error);
+  else {
+    entry = (struct surveyed_volume){
+      .is_examined = true,
+      .own = own_settings (conf, wanted->pair),
+      .has_copy = has_copy,
+      .runs = pid != 0 && units_are_enabled (name),
+      .node = node_differences (node, pid, psk, control),
+      .proxy = differences (proxy, units_main_pid ("duetproxy", name)),
+      .has_old_keys = pid != 0 && has_old_keys (wanted, conf, control),
+      .status = ask_status_quietly_typed (control),
+    };
+    strcpy (entry.id, id);
+  }
+  if (conf_is_cluster (conf)) {
+    lists_add_text (&entry.hosts, "%s", conf->nodes[0].name);
+    lists_add_text (&entry.hosts, "%s", conf->nodes[conf->node_count - 1].name);
+  }
   server_command_free (node);
   server_command_free (proxy);
   return entry;
@@ -240,14 +230,14 @@ survey_open_etcd (const struct volume_conf *conf, char *error, size_t size)
   return arbiter;
 }
 
-json_t *
+char *
 survey_etcd_problem (const struct volume_conf *conf)
 {
   struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
   char error[OPTION_ERROR];
   struct arbiter *arbiter;
   const char *why = error;
-  json_t *problem = NULL;
+  char *problem = NULL;
 
   if (conf_find (conf, "etcd") == NULL)
     return NULL;
@@ -263,7 +253,7 @@ survey_etcd_problem (const struct volume_conf *conf)
     why = answer.result != ARBITER_DONE ? arbiter_reason (arbiter) : NULL;
   }
   if (why != NULL)
-    problem = json_sprintf ("etcd cannot be used: %s", why);
+    problem = format_text ("etcd cannot be used: %s", why);
   arbiter_free (arbiter);
   return problem;
 }
@@ -271,25 +261,25 @@ survey_etcd_problem (const struct volume_conf *conf)
 bool
 survey_check_etcd (const struct volume_conf *conf)
 {
-  json_auto_t *problem = survey_etcd_problem (conf);
+  CLEANUP_FREE char *problem = survey_etcd_problem (conf);
 
   if (problem != NULL)
     complain ("%s.  Check that %s runs, and that the firewall allows its port.",
-              json_string_value (problem), conf_value (conf, "etcd"));
+              problem, conf_value (conf, "etcd"));
   return problem == NULL;
 }
 
 /* With durability=flush, no node serves after a restart until etcd answers. */
 static bool
-needs_etcd (const json_t *volume)
+needs_etcd (const struct surveyed_volume *volume)
 {
   return survey_changes_arbiter (volume) ||
     (survey_needs_restart (volume) &&
-     node_state_of (surveyed_volume (volume).status).resyncs_after_restart);
+     volume->status.state.resyncs_after_restart);
 }
 
 /* Describes a volume of the pair, whose file NOW has TEXT. */
-static json_t *
+static struct surveyed_volume
 describe_converted (const struct wanted *wanted, const char *name,
                     const struct volume_conf *now, const char *text)
 {
@@ -299,7 +289,7 @@ describe_converted (const struct wanted *wanted, const char *name,
     : wanted->setting != NULL ? edit_setting (now, text, wanted->setting)
                               : strdup (text);
   CLEANUP_CONF struct volume_conf *conf = NULL;
-  json_t *entry;
+  struct surveyed_volume entry = {};
 
   if (new == NULL)
     abort ();
@@ -311,16 +301,17 @@ describe_converted (const struct wanted *wanted, const char *name,
 
   if (line != NULL)
     snprintf (error, sizeof error, "%s: %s= %s", now->path, line->key, place);
-  entry = conf != NULL && line == NULL ? describe (wanted, name, conf)
-                                       : json_pack ("{s:s}", "refused", error);
+  if (conf != NULL && line == NULL)
+    entry = describe (wanted, name, conf);
+  else
+    entry.refused = lists_copy_text (error);
   /* Files that this host does not have yet were tested on the other host. */
-  if (conf != NULL && needs_etcd (entry) && !wanted->etcd_moves &&
+  if (conf != NULL && needs_etcd (&entry) && !wanted->etcd_moves &&
       !lacks_key (wanted, conf))
-    json_object_set_new (entry, "refused", survey_etcd_problem (conf));
-  json_object_set_new (entry, "text", json_string (new));
-  json_object_set_new (entry, "converts", json_boolean (now->pair == NULL));
-  if (now->pair != NULL && strcmp (new, text) != 0)
-    json_object_set_new (entry, "edits", json_true ());
+    entry.refused = survey_etcd_problem (conf);
+  entry.text = format_text ("%s", new);
+  entry.converts = now->pair == NULL;
+  entry.edits = now->pair != NULL && strcmp (new, text) != 0;
   return entry;
 }
 
@@ -338,41 +329,45 @@ has_removed_host (const struct wanted *wanted, const char *name)
   return false;
 }
 
-static json_t *
+static struct surveyed_volume
 describe_volume (const struct wanted *wanted, const char *name)
 {
   CLEANUP_FREE char *path = conf_path (name);
-  json_auto_t *file = path != NULL ? conf_files_text (path) : NULL;
-  const char *text = json_string_value (file);
+  CLEANUP_FREE char *text = path != NULL ? shared_files_text (path) : NULL;
   char error[CONF_ERROR];
   CLEANUP_CONF struct volume_conf *conf = text != NULL
     ? conf_parse_in_pair (path, text, wanted->pair_text, error)
     : NULL;
-  json_t *entry;
+  struct surveyed_volume entry = {};
 
   if (task_exists (name, TASK_DELETE))
-    entry = json_pack ("{s:s}", "skipped", "its deletion is not complete");
+    entry.skipped = lists_copy_text ("its deletion is not complete");
   else if (task_exists (name, TASK_RENAME))
-    entry = json_pack ("{s:s}", "skipped", task_describe (TASK_RENAME));
+    entry.skipped = lists_copy_text (task_describe (TASK_RENAME));
   else if (text == NULL)
-    entry = json_pack ("{s:o}", "refused",
-                       json_sprintf ("%s.conf cannot be read as UTF-8", name));
+    entry.refused = format_text ("%s.conf cannot be read as UTF-8", name);
   /* Before etcd moves, each host follows the cluster's record. */
   else if (conf == NULL && wanted->etcd_moves &&
            has_removed_host (wanted, name))
-    entry = json_pack ("{s:s}", "skipped", "it first gets its present hosts");
+    entry.skipped = lists_copy_text ("it first gets its present hosts");
   else if (conf == NULL)
-    entry = json_pack ("{s:s}", "refused", error);
+    entry.refused = lists_copy_text (error);
   else if (!inherit_is_of_pair (conf, text, wanted->pair))
-    entry = json_pack ("{s:s, s:s*, s:s*}", "skipped", SURVEY_FOREIGN,
-                       "tls-psk", conf_value (conf, "tls-psk"), "nbd-tls-psk",
-                       conf_value (conf, "nbd-tls-psk"));
+    entry = (struct surveyed_volume){
+      .skipped = lists_copy_text (SURVEY_FOREIGN),
+      .psk = lists_copy_text (conf_value (conf, "tls-psk")),
+      .nbd_psk = lists_copy_text (conf_value (conf, "nbd-tls-psk")),
+    };
   else
     entry = describe_converted (wanted, name, conf, text);
-  if (task_exists (name, TASK_CREATE) && !surveyed_volume (entry).has_copy) {
-    json_decref (entry);
-    entry = json_pack ("{s:s}", "skipped", "its creation is not complete");
+  if (task_exists (name, TASK_CREATE) && !entry.has_copy) {
+    surveyed_volume_clear (&entry);
+    entry.skipped = lists_copy_text ("its creation is not complete");
   }
+  entry.exists = true;
+  entry.name = format_text ("%s", name);
+  if (entry.text == NULL)
+    entry.text = lists_copy_text ("");
   return entry;
 }
 
@@ -381,7 +376,7 @@ describe_volume (const struct wanted *wanted, const char *name)
  */
 static bool
 describe_proxy (const struct wanted *wanted, const struct volume *volume,
-                json_t *proxies)
+                struct flags *proxies)
 {
   char error[CONF_ERROR];
 
@@ -389,50 +384,54 @@ describe_proxy (const struct wanted *wanted, const struct volume *volume,
   if (volume->conf != NULL && !conf_is_elsewhere (volume->conf))
     return false;
   CLEANUP_FREE char *path = conf_path (volume->name);
-  json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
+  CLEANUP_FREE char *text = path != NULL ? shared_files_text (path) : NULL;
   CLEANUP_CONF struct volume_conf *conf = text != NULL
-    ? conf_parse_in_pair (path, json_string_value (text), wanted->pair_text,
-                          error)
+    ? conf_parse_in_pair (path, text, wanted->pair_text, error)
     : NULL;
 
   if (conf == NULL || !conf_is_elsewhere (conf))
     return false;
   struct command *proxy = server_command_new (conf, volume->name, true);
-  json_auto_t *changes = differences (
+  AUTO (flags, changes) = differences (
     proxy, units_main_pid ("duetproxy", volume->name));
 
-  json_object_set_new (proxies, volume->name,
-                       json_boolean (json_object_size (changes) > 0));
+  flags_put (proxies, volume->name, changes.count > 0);
   server_command_free (proxy);
   return true;
 }
 
-/* Describes the volume ONLY, or all volumes if it is NULL. */
-static json_t *
+/* Adds the volume ONLY to SURVEY, or all volumes if it is NULL. */
+static bool
 describe_volumes (const struct wanted *wanted, const char *only,
-                  json_t *proxies)
+                  struct surveyed_host *survey)
 {
-  json_auto_t *deleted = NULL;
-  json_t *entries;
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
 
   if (!volumes_list (&volumes))
-    return NULL;
-  entries = json_object ();
+    return false;
   for (size_t i = 0; i < volumes.count; i++) {
     const char *one = volumes.list[i].name;
 
     if (strcmp (one, PAIR_NAME) != 0 &&
         (only == NULL || strcmp (only, one) == 0) &&
-        !describe_proxy (wanted, &volumes.list[i], proxies))
-      json_object_set_new (entries, one, describe_volume (wanted, one));
+        !describe_proxy (wanted, &volumes.list[i], &survey->proxies))
+      vector_add (&survey->volumes, describe_volume (wanted, one));
   }
   /* A volume that is deleted only here must not be copied back. */
-  deleted = task_list (TASK_DELETE);
-  list_foreach (name, deleted)
-    json_object_set_new (entries, json_string_value (name),
-                         describe_volume (wanted, json_string_value (name)));
-  return entries;
+  AUTO (strings, deleted) = task_list_typed (TASK_DELETE);
+
+  vector_foreach (name, deleted) {
+    struct surveyed_volume entry = describe_volume (wanted, *name);
+    struct surveyed_volume *old = vector_find (survey->volumes, name, *name);
+
+    if (old != NULL) {
+      surveyed_volume_clear (old);
+      *old = entry;
+    }
+    else
+      vector_add (&survey->volumes, entry);
+  }
+  return true;
 }
 
 /* ------------------------------------------------------------------- host */
@@ -498,23 +497,24 @@ check_host (const struct wanted *wanted)
   return &pair->nodes[me];
 }
 
-static json_t *
-changed_files (json_t *files)
+static struct flags
+changed_files (struct pairs files)
 {
-  json_t *changed = json_object ();
+  struct flags changed = {};
 
-  object_foreach (path, text, files) {
-    json_auto_t *stored = conf_files_text (path);
+  vector_foreach (file, files) {
+    CLEANUP_FREE char *stored = shared_files_text (file->key);
 
-    if (!json_equal (stored, text))
-      json_object_set_new (changed, path, json_true ());
+    if (stored == NULL || file->value == NULL ||
+        strcmp (stored, file->value) != 0)
+      flags_put (&changed, file->key, true);
   }
   return changed;
 }
 
 /* The files that change get their mode when they are written. */
 static bool
-can_services_read (const struct volume_conf *pair, const json_t *changed)
+can_services_read (const struct volume_conf *pair, struct flags changed)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   bool good = conf_access_check (pair, changed);
@@ -528,77 +528,83 @@ can_services_read (const struct volume_conf *pair, const json_t *changed)
   return good;
 }
 
-json_t *
-survey_host (const json_t *request)
+struct surveyed_host
+survey_host (const struct step_request *request)
 {
-  json_t *files = json_object_get (request, "files");
-  json_auto_t *changed = changed_files (files), *proxies = json_object ();
+  struct surveyed_host survey = { .files = changed_files (request->files) };
   CLEANUP_FREE char *path = conf_path (PAIR_NAME);
-  const char *text = format_get_text (files, path);
-  CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
-  struct wanted wanted = { pair, text, changed, string_at (request, "setting"),
-                           is_true (request, "etcd_moves") };
+  const char *text = lists_get (request->files, path);
+  CLEANUP_CONF struct volume_conf *pair = edit_parse (text != NULL ? text
+                                                                   : "-");
+  struct wanted wanted = { pair, text, survey.files, request->setting,
+                           request->etcd_moves };
   const struct conf_node *node = pair != NULL ? check_host (&wanted) : NULL;
 
-  if (node == NULL || !can_services_read (pair, changed))
-    return NULL;
-  json_auto_t *task = task_read (PAIR_NAME, TASK_APPLY);
+  if (node != NULL && can_services_read (pair, survey.files)) {
+    AUTO (apply_task, task) = apply_read_task (TASK_APPLY);
 
-  return json_pack (
-    "{s:O, s:s, s:b, s:s*, s:O, s:o}", "proxies", proxies, "node", node->name,
-    "applying", task != NULL, "key_name", apply_parse_task (task).key_name,
-    "files", changed, "volumes",
-    describe_volumes (&wanted, string_at (request, "volume"), proxies));
+    survey.node = lists_copy_text (node->name);
+    survey.is_applying = task.exists;
+    survey.key_name = lists_copy_text (task.key_name);
+    survey.exists = survey.is_surveyed = describe_volumes (
+      &wanted, request->volume, &survey);
+  }
+  if (!survey.exists)
+    surveyed_host_clear (&survey);
+  return survey;
 }
 
-const json_t *
-survey_volume (const json_t *survey, const char *name)
+const struct surveyed_volume *
+survey_volume (const struct surveyed_host *survey, const char *name)
 {
-  return json_object_get (surveyed_host (survey).volumes, name);
+  static const struct surveyed_volume none = { .text = "" };
+  const struct surveyed_volume *found = vector_find (survey->volumes, name,
+                                                     name);
+
+  return found != NULL ? found : &none;
 }
 
 struct apply_volume
 survey_find_nodes (const struct apply *apply, const char *name)
 {
   struct apply_volume volume = { .name = name };
-  const json_t *names = NULL;
+  struct strings names = {};
   size_t count = 0;
 
   apply_foreach (host, apply)
-    if (names == NULL)
-      names = surveyed_volume (survey_volume (host->survey, name)).hosts;
+    if (names.count == 0)
+      names = survey_volume (&host->survey, name)->hosts;
   apply_foreach (host, apply)
     if (count < CONF_NODES &&
-        (names != NULL ? list_has_text (names, host->node->name)
-                       : apply->host_count == CONF_NODES ||
-             survey_volume (host->survey, name) != NULL))
+        (names.count > 0 ? lists_has_text (names, host->node->name)
+                         : apply->host_count == CONF_NODES ||
+             survey_volume (&host->survey, name)->exists))
       volume.hosts[count++] = host;
   for (size_t i = 0; i < CONF_NODES; i++) {
     if (i >= count)
       volume.hosts[i] = i > 0 ? volume.hosts[0] : apply->hosts;
-    volume.entries[i] = survey_volume (volume.hosts[i]->survey, name);
+    volume.entries[i] = survey_volume (&volume.hosts[i]->survey, name);
   }
   return volume;
 }
 
 bool
-survey_needs_restart (const json_t *volume)
+survey_needs_restart (const struct surveyed_volume *volume)
 {
-  return json_object_size (surveyed_volume (volume).node) > 0 ||
-    surveyed_volume (volume).has_old_keys;
+  return volume->node.count > 0 || volume->has_old_keys;
 }
 
 bool
-survey_changes (const json_t *volume, const char *start)
+survey_changes (const struct surveyed_volume *volume, const char *start)
 {
-  object_foreach (setting, is_new, surveyed_volume (volume).node)
-    if (strncmp (setting, start, strlen (start)) == 0)
+  vector_foreach (setting, volume->node)
+    if (strncmp (setting->key, start, strlen (start)) == 0)
       return true;
   return false;
 }
 
 bool
-survey_changes_arbiter (const json_t *volume)
+survey_changes_arbiter (const struct surveyed_volume *volume)
 {
   return survey_changes (volume, "arbiter=") || survey_changes (volume, "etcd");
 }

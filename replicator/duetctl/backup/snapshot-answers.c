@@ -120,8 +120,8 @@ snapshot_write_task (const char *volume, bool no_undo)
 bool
 snapshot_read_task (const char *volume, bool *no_undo)
 {
-  json_auto_t *task = task_read (volume, TASK_ROLLBACK);
+  struct task_rollback task = task_content_rollback (volume);
 
-  *no_undo = task_content_rollback (task).has_no_undo;
-  return task != NULL;
+  *no_undo = task.has_no_undo;
+  return task.exists;
 }

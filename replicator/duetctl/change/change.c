@@ -72,24 +72,24 @@ survey_and_plan (struct change *change)
 }
 
 /* Returns the addresses that the record and pair.conf have for HOST. */
-static json_t *
+static struct strings
 addresses_of (const struct record_host *host)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   const struct conf_node *peer = volume_other_node (pair);
-  json_t *list = json_array ();
+  struct strings list = {};
 
   if (host->ssh_address[0] != '\0')
-    json_array_append_new (list, json_string (host->ssh_address));
+    lists_add_text (&list, "%s", host->ssh_address);
   for (size_t i = 0; i < HOST_ADDRESSES && host->addresses[i] != NULL; i++)
-    if (!list_has_text (list, host->addresses[i]))
-      json_array_append_new (list, json_string (host->addresses[i]));
+    if (!lists_has_text (list, host->addresses[i]))
+      lists_add_text (&list, "%s", host->addresses[i]);
   if (peer != NULL && names_is_host (peer->name, host->name)) {
-    json_auto_t *listed = list_split (peer->address);
+    AUTO (strings, listed) = lists_split (peer->address);
 
-    list_foreach (one, listed)
-      if (!list_has_text (list, json_string_value (one)))
-        json_array_append (list, one);
+    vector_foreach (one, listed)
+      if (!lists_has_text (list, *one))
+        lists_add_text (&list, "%s", *one);
   }
   return list;
 }
@@ -98,11 +98,11 @@ addresses_of (const struct record_host *host)
 static bool
 find_open_address (const struct record_host *host, char address[CONF_HOST])
 {
-  json_auto_t *addresses = addresses_of (host);
+  AUTO (strings, addresses) = addresses_of (host);
 
-  list_foreach (one, addresses)
-    if (reach_is_open (json_string_value (one), reach_ssh_port (host))) {
-      snprintf (address, CONF_HOST, "%s", json_string_value (one));
+  vector_foreach (one, addresses)
+    if (reach_is_open (*one, reach_ssh_port (host))) {
+      snprintf (address, CONF_HOST, "%s", *one);
       return true;
     }
   return false;
@@ -169,7 +169,7 @@ static int
 run_script (const struct change *change, size_t i, const char *const *words,
             const char *input)
 {
-  json_auto_t *output = facts_run_script (change, i, words, input);
+  CLEANUP_FREE char *output = facts_run_script (change, i, words, input);
 
   if (output != NULL)
     return EXIT_OK;
@@ -186,43 +186,70 @@ identify (struct change *change, size_t i)
     change, i, WORDS ("identify", id_text (change->plan.ids[i], id)), NULL);
 }
 
-/* A task that waits for a retired host becomes one for this host alone. */
+static bool
+is_retiring (const struct decision *plan, const struct task_peer *peer)
+{
+  for (size_t i = 0; i < plan->retiring; i++)
+    if (names_is_host (peer->node.name, plan->record.retired[i].name))
+      return true;
+  return false;
+}
+
+/* If TASK waits for a retired host, makes it one for this host alone, and
+ * carries it out.  PEER is a part of TASK.
+ */
+static int
+end_task (const struct change *change, const char *name, enum task_kind kind,
+          struct schema_ref task, struct task_peer *peer)
+{
+  if (!task_read_typed (name, kind, task) || !is_retiring (&change->plan, peer))
+    return EXIT_OK;
+  lists_set_text (&peer->via, NULL);
+  if (!task_write_typed (name, kind, task))
+    return EXIT_REFUSED;
+  return kind == TASK_DELETE ? delete_finish (name) : rename_finish (name);
+}
+
 static int
 end_tasks (struct change *change, size_t machine)
 {
-  const struct decision *plan = &change->plan;
+  AUTO (task_rename, rename) = {};
+  AUTO (task_deletion, deletion) = {};
   int status = EXIT_OK;
 
   (void) machine;
   task_end (PAIR_NAME, TASK_POOL);
-  for (enum task_kind kind = TASK_RENAME; kind <= TASK_DELETE; kind++) {
-    json_auto_t *names = task_list (kind);
+  AUTO (strings, renamed) = task_list_typed (TASK_RENAME);
 
-    list_foreach (one, names) {
-      const char *name = json_string_value (one);
-      json_auto_t *task = task_read (name, kind);
+  vector_foreach (name, renamed)
+    if (status == EXIT_OK)
+      status = end_task (change, *name, TASK_RENAME, AS (task_rename, &rename),
+                         &rename.peer);
+  AUTO (strings, deleted) = task_list_typed (TASK_DELETE);
 
-      for (size_t i = 0; i < plan->retiring && status == EXIT_OK; i++)
-        if (names_is_host (task_content_peer (task).node.name,
-                           plan->record.retired[i].name) &&
-            json_object_del (task, "peer_via") == 0)
-          status = !task_write (name, kind, task) ? EXIT_REFUSED
-            : kind == TASK_DELETE                 ? delete_finish (name)
-                                                  : rename_finish (name);
-    }
-  }
+  vector_foreach (name, deleted)
+    if (status == EXIT_OK)
+      status = end_task (change, *name, TASK_DELETE,
+                         AS (task_deletion, &deletion), &deletion.peer);
   return status;
+}
+
+static int
+store_file (const struct change *change, size_t i,
+            const struct record_file *file)
+{
+  CLEANUP_FREE char *text = schema_dump_lines (AS (record_file, file), 1);
+
+  return run_script (change, i, WORDS ("store_record", facts_stamp (change, i)),
+                     text);
 }
 
 static int
 store_record (struct change *change, size_t i)
 {
-  json_auto_t *json = record_json (&change->plan.record);
-  CLEANUP_FREE char *text = json_dumps (json, JSON_INDENT (1));
+  AUTO (record_file, file) = record_to_file (&change->plan.record);
 
-  return run_script (
-    change, i, WORDS ("store_record", text_at (change->answers[i], "stamp")),
-    text);
+  return store_file (change, i, &file);
 }
 
 /* If the retired host fails here, the new keys still keep it out. */
@@ -463,7 +490,7 @@ change_check_ports (struct change *change, const struct volume_conf *pair,
 
   for (size_t i = facts->count; good && i-- > 0;) {
     const struct conf_node *node = find_node_of (pair, &facts->machines[i]);
-    json_auto_t *listener = NULL, *ended = NULL;
+    CLEANUP_FREE char *listener = NULL, *ended = NULL;
 
     if (facts->machines[i].role != ROLE_HOST)
       continue;
@@ -473,7 +500,7 @@ change_check_ports (struct change *change, const struct volume_conf *pair,
       return false;
     for (size_t j = 0; good && j < facts->count; j++)
       if (j != i && facts->machines[j].role == ROLE_HOST) {
-        json_auto_t *output = facts_run_script (
+        CLEANUP_FREE char *output = facts_run_script (
           change, j,
           WORDS ("check_ports", node->name, node->address, ports,
                  files_text ("%u", seconds)),
@@ -481,8 +508,7 @@ change_check_ports (struct change *change, const struct volume_conf *pair,
 
         good = output != NULL;
       }
-    ended = facts_run_script (
-      change, i, WORDS ("kill", json_string_value (listener)), NULL);
+    ended = facts_run_script (change, i, WORDS ("kill", listener), NULL);
   }
   return good;
 }
@@ -507,30 +533,25 @@ mark_missed_logins (const struct record *known, struct record *record)
 }
 
 static int
-adopt_record (struct change *change, const json_t *json)
+adopt_record (struct change *change, const struct record_file *file)
 {
   const struct machine *self = &change->facts.machines[0];
-  CLEANUP_FREE char *text = json_dumps (json, JSON_INDENT (1));
   int status;
 
   if (!facts_survey (change))
     return EXIT_REFUSED;
-  if (!record_parse (json, &change->plan.record))
+  if (!record_parse (file, &change->plan.record))
     return fail_with (EXIT_REFUSED,
                       "another host has an invalid " RECORD_FILE ".");
   if (change->plan.record.revision < self->record.revision)
     return EXIT_OK;
   mark_missed_logins (&self->record, &change->plan.record);
   status = self->login_count > 0 ? revoke_logins (change, 0) : EXIT_OK;
-  if (status != EXIT_OK)
-    return status;
-  return run_script (
-    change, 0, WORDS ("store_record", text_at (change->answers[0], "stamp")),
-    text);
+  return status == EXIT_OK ? store_file (change, 0, file) : status;
 }
 
 bool
-change_adopt_record (const json_t *record)
+change_adopt_record (const struct record_file *record)
 {
   struct change change = { .is_optional = true };
   int status;

@@ -34,6 +34,7 @@
 
 #include "duetctl/decide/decide.h"
 #include "duetctl/host/files.h"
+#include "health/rows.h"
 
 /* A lock on some machines. */
 struct change_lock {
@@ -43,6 +44,7 @@ struct change_lock {
 };
 
 struct change;
+struct facts_answer;
 
 /* The part of a command that differs.  Each returns the exit status. */
 struct change_hooks {
@@ -65,7 +67,7 @@ struct change {
   struct remote_target targets[MACHINES_MAX];
   char addresses[MACHINES_MAX][CONF_HOST]; /* of the former hosts */
   bool is_lost[MACHINES_MAX];              /* the machine is not asked again */
-  json_t *answers[MACHINES_MAX];           /* have the texts of the facts */
+  struct facts_answer *answers[MACHINES_MAX]; /* have the texts of the facts */
   struct facts facts;
   struct decision plan;
   struct change_lock pair_lock, gate;
@@ -101,7 +103,7 @@ bool change_check_ports (struct change *change, const struct volume_conf *pair,
  * hosts that it has retired.  The caller has lock_try_pair.  Returns false
  * after printing an error.
  */
-bool change_adopt_record (const json_t *record);
+bool change_adopt_record (const struct record_file *record);
 
 /* A command that leaves the hosts as they are. */
 struct change_work {
@@ -128,10 +130,13 @@ void facts_free (struct change *change);
 bool facts_revoke_at_witness (const struct change *change,
                               const char *destination);
 /* Runs a function of machine.sh on machine I, with the standard INPUT, which
- * may be NULL.  Returns the output, or NULL after an error.
+ * may be NULL.  Returns the output, which the caller frees, or NULL after an
+ * error.
  */
-json_t *facts_run_script (const struct change *change, size_t i,
-                          const char *const *words, const char *input);
+char *facts_run_script (const struct change *change, size_t i,
+                        const char *const *words, const char *input);
+/* Returns what identifies the record that machine I had at the survey. */
+const char *facts_stamp (const struct change *change, size_t i);
 /* Returns the public key of the login with this INDEX on machine I. */
 const char *facts_login_key (const struct change *change, size_t i,
                              size_t index);
@@ -140,9 +145,21 @@ const char *facts_login_key (const struct change *change, size_t i,
  */
 bool facts_is_of_pair (const struct volume_conf *conf,
                        const struct volume_conf *pair);
-/* Lists the pair's volumes on this host.  Returns NULL after printing an error.
+
+/* A row of the list, with the ids from the metadata of this host's copy. */
+struct facts_copy {
+  struct volume_row row;
+  bool has_metadata, is_outdated;
+  uint64_t id, node, peer, epoch;
+};
+
+VECTOR (facts_copies, struct facts_copy);
+SCHEMA_DECLARE (facts_copies);
+
+/* Adds the pair's volumes on this host to COPIES.  Returns false after printing
+ * an error.
  */
-json_t *facts_list_copies (void);
+bool facts_list_copies (struct facts_copies *copies);
 
 /* ------------------------------------------------------------------- lock.c */
 

@@ -12,7 +12,6 @@
 #include "duetctl/volume/create.h"
 #include "format/generation.h"
 #include "version.h"
-#include "health/rows.h"
 
 enum { DESCRIBE_MS = 30000, STEP_MS = 150000 };
 
@@ -21,14 +20,14 @@ static const char script[] = {
   0
 };
 
-json_t *
+char *
 facts_run_script (const struct change *change, size_t i,
                   const char *const *words, const char *input)
 {
   CLEANUP_FREE char *text = format_text ("%s%s", script,
                                          input != NULL ? input : "");
 
-  return remote_script (&change->targets[i], text, words, STEP_MS);
+  return remote_script_typed (&change->targets[i], text, words, STEP_MS);
 }
 
 /* ------------------------------------------------------- this host's copies */
@@ -37,29 +36,38 @@ bool
 facts_is_of_pair (const struct volume_conf *conf,
                   const struct volume_conf *pair)
 {
-  json_auto_t *text = NULL;
+  CLEANUP_FREE char *text = NULL;
 
   if (pair == NULL || conf == NULL || conf->pair != NULL)
     return true;
-  text = conf_files_text (conf->path);
-  return text != NULL &&
-    inherit_is_of_pair (conf, json_string_value (text), pair);
+  text = conf_files_text_typed (conf->path);
+  return text != NULL && inherit_is_of_pair (conf, text, pair);
 }
 
-json_t *
-facts_list_copies (void)
+#define SELF facts_copy
+#define READ KNOWN_IF (has_metadata)
+static SCHEMA_STRUCT (facts_copy, OBJECT, FIELD_INLINE (volume_row, row),
+                      FIELD_ID (id, "id", READ), FIELD_ID (node, "node", READ),
+                      FIELD_ID (peer, "peer_node", READ),
+                      FIELD (epoch, "epoch", READ),
+                      FIELD (is_outdated, "outdated", READ));
+#undef SELF
+SCHEMA_VECTOR (facts_copies, LIST, facts_copy);
+
+bool
+facts_list_copies (struct facts_copies *copies)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  CLEANUP_ROWS struct volume_rows rows = volumes_list (&volumes)
-    ? rows_ask (&volumes, -1)
-    : (struct volume_rows){};
-  json_auto_t *all = rows_json (&rows);
-  json_t *copies = all != NULL ? json_array () : NULL;
 
-  list_foreach (entry, all) {
-    const struct volume *volume = &volumes.list[entry_i];
+  if (!volumes_list (&volumes))
+    return false;
+  CLEANUP_ROWS struct volume_rows rows = rows_ask (&volumes, -1);
+
+  vector_foreach (row, rows) {
+    const struct volume *volume = &volumes.list[row - rows.at];
     CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+    struct facts_copy copy = {};
     struct gen_record meta;
 
     if (!facts_is_of_pair (volume->conf, pair) ||
@@ -69,100 +77,34 @@ facts_list_copies (void)
     if (file != NULL &&
         pool_state_of (pools_of_volume (volume->conf)) != POOL_IS_HUNG &&
         metadata_read (volume->conf, file, &meta))
-      json_object_update_new (
-        entry,
-        json_pack ("{s:o, s:o, s:o, s:o, s:b}", "id", id_json (meta.volume),
-                   "node", id_json (meta.node), "peer_node",
-                   id_json (meta.peer), "epoch",
-                   number_json (gen_current (&meta).epoch), "outdated",
-                   meta.outdated || meta.data != DATA_CURRENT));
-    json_array_append (copies, entry);
+      copy = (struct facts_copy){
+        .has_metadata = true,
+        .id = meta.volume,
+        .node = meta.node,
+        .peer = meta.peer,
+        .epoch = gen_current (&meta).epoch,
+        .is_outdated = meta.outdated || meta.data != DATA_CURRENT,
+      };
+    copy.row = *row;
+    *row = (struct volume_row){};
+    vector_add (copies, copy);
   }
-  return copies;
+  return rows.at != NULL;
 }
 
 /* ------------------------------------------------------------------ answers */
 
-/* Returns an object that has an array for each first word of the lines. */
-static json_t *
-split_lines (const char *text)
-{
-  CLEANUP_FREE char *copy = format_text ("%s", text);
-  json_t *answer = json_object ();
+/* The output of machine.sh.  It has the texts of a struct machine. */
+struct facts_answer {
+  struct pairs lines; /* the first word and the rest; a word may be repeated */
+  struct strings texts, login_keys;
+  struct record_file record;
+  struct facts_copies copies;
+};
 
-  for (char *rest = copy, *line; (line = strsep (&rest, "\n")) != NULL;) {
-    const char *word = strsep (&line, " ");
-
-    if (line != NULL)
-      json_array_append_new (child_at (answer, word, json_array ()),
-                             json_string (line));
-  }
-  return answer;
-}
-
-#define lines_at(answer, word) json_object_get (answer, word)
-
-static const char *
-first_line (const json_t *answer, const char *word)
-{
-  const json_t *line = json_array_get (lines_at (answer, word), 0);
-
-  return line != NULL ? json_string_value (line) : "";
-}
-
-/* The caller frees the result. */
-static char *
-join_lines (const json_t *answer, const char *word)
-{
-  char *text = NULL;
-  size_t size;
-  FILE *out = open_memstream (&text, &size);
-
-  if (out == NULL)
-    abort ();
-  list_foreach (line, lines_at (answer, word))
-    fprintf (out, "%s\n", json_string_value (line));
-  fclose (out);
-  return text;
-}
-
-/* Replaces the lines of WORD by the JSON in them, and returns that or NULL. */
-static const json_t *
-parse_lines (json_t *answer, const char *word)
-{
-  CLEANUP_FREE char *text = join_lines (answer, word);
-  json_t *json = json_loads (text, 0, NULL);
-
-  json_object_set_new (answer, word, json != NULL ? json : json_null ());
-  return json;
-}
-
-static uint64_t
-hash_of (const char *text)
-{
-  return text[0] != '\0' ? XXH64 (text, strlen (text), 0) : 0;
-}
-
-/* Appends TEXT to the array WORD of ANSWER, and returns the copy. */
-static const char *
-keep_text (json_t *answer, const char *word, const char *text)
-{
-  json_t *copy = json_string (text);
-
-  json_array_append_new (child_at (answer, word, json_array ()), copy);
-  return json_string_value (copy);
-}
-
-/* Like keep_text, for the name of a host in the form of the record. */
-static const char *
-keep_name (json_t *answer, const char *word, const char *name)
-{
-  char *plain = files_text ("%.*s", (int) strcspn (name, "."), name);
-
-  for (char *at = plain; *at != '\0'; at++)
-    *at = (char) tolower ((unsigned char) *at);
-  return keep_text (answer, word, plain);
-}
+#define foreach_line(line, answer, word) \
+  vector_foreach (line, (answer)->lines) \
+    if (strcmp (line->key, word) == 0)
 
 static void *
 allocate (size_t count, size_t size)
@@ -174,19 +116,103 @@ allocate (size_t count, size_t size)
   return memory;
 }
 
-static struct texts
-texts_of (const json_t *list)
+/* Destroys OUTPUT. */
+static struct facts_answer *
+split_lines (char *output)
 {
-  struct texts texts = { allocate (json_array_size (list), sizeof (char *)),
-                         json_array_size (list) };
+  struct facts_answer *answer = allocate (0, sizeof *answer);
 
-  list_foreach (one, list)
-    texts.items[one_i] = json_string_value (one);
-  return texts;
+  for (char *line; (line = strsep (&output, "\n")) != NULL;) {
+    const char *word = strsep (&line, " ");
+
+    if (line != NULL)
+      vector_add (
+        &answer->lines,
+        (struct pair){ format_text ("%s", word), format_text ("%s", line) });
+  }
+  return answer;
 }
 
 static void
-read_nodes (json_t *answer, struct machine *machine)
+free_answer (struct facts_answer *answer)
+{
+  if (answer == NULL)
+    return;
+  pairs_clear (&answer->lines);
+  strings_clear (&answer->texts);
+  strings_clear (&answer->login_keys);
+  record_file_clear (&answer->record);
+  facts_copies_clear (&answer->copies);
+  free (answer);
+}
+
+static const char *
+first_line (const struct facts_answer *answer, const char *word)
+{
+  const char *line = answer != NULL ? lists_get (answer->lines, word) : NULL;
+
+  return line != NULL ? line : "";
+}
+
+/* The caller frees the result. */
+static char *
+join_lines (const struct facts_answer *answer, const char *word)
+{
+  char *text = NULL;
+  size_t size;
+  FILE *out = open_memstream (&text, &size);
+
+  if (out == NULL)
+    abort ();
+  foreach_line (line, answer, word) fprintf (out, "%s\n", line->value);
+  fclose (out);
+  return text;
+}
+
+/* Parses the JSON in the lines of WORD.  Returns false if they have none. */
+static bool
+parse_lines (const struct facts_answer *answer, const char *word,
+             struct schema_ref to)
+{
+  CLEANUP_FREE char *text = join_lines (answer, word);
+
+  return schema_load (to, NO_STRUCT, text, strlen (text));
+}
+
+static uint64_t
+hash_of (const char *text)
+{
+  return text[0] != '\0' ? XXH64 (text, strlen (text), 0) : 0;
+}
+
+/* Returns a copy of TEXT that lives as long as ANSWER. */
+static const char *
+keep_text (struct facts_answer *answer, const char *text)
+{
+  lists_add_text (&answer->texts, "%s", text);
+  return answer->texts.at[answer->texts.count - 1];
+}
+
+/* Like keep_text, for the name of a host in the form of the record. */
+static const char *
+keep_name (struct facts_answer *answer, const char *name)
+{
+  char *plain = files_text ("%.*s", (int) strcspn (name, "."), name);
+
+  for (char *at = plain; *at != '\0'; at++)
+    *at = (char) tolower ((unsigned char) *at);
+  return keep_text (answer, plain);
+}
+
+static void
+add_text (struct texts *texts, const char *text)
+{
+  texts->items = vector_grow (texts->items, texts->count, sizeof text);
+  texts->items[texts->count++] = text;
+}
+
+static void
+read_nodes (struct facts_answer *answer, struct machine *machine)
 {
   CLEANUP_FREE char *text = join_lines (answer, "node");
   char error[CONF_ERROR];
@@ -194,37 +220,34 @@ read_nodes (json_t *answer, struct machine *machine)
                                                       strlen (text), error);
 
   for (int i = 0; pair != NULL && i < pair->node_count; i++) {
-    json_auto_t *addresses = list_split (pair->nodes[i].address);
+    AUTO (strings, addresses) = lists_split (pair->nodes[i].address);
 
-    keep_name (answer, "node-names", pair->nodes[i].name);
-    json_array_extend (child_at (answer, "node-addresses", json_array ()),
-                       addresses);
+    add_text (&machine->node_names, keep_name (answer, pair->nodes[i].name));
+    vector_foreach (address, addresses)
+      add_text (&machine->node_addresses, keep_text (answer, *address));
   }
-  machine->node_names = texts_of (lines_at (answer, "node-names"));
-  machine->node_addresses = texts_of (lines_at (answer, "node-addresses"));
 }
 
 static void
-read_logins (json_t *answer, struct machine *machine)
+read_logins (struct facts_answer *answer, struct machine *machine)
 {
-  const json_t *lines = lines_at (answer, "login");
-  struct login *logins = allocate (json_array_size (lines), sizeof *logins);
+  size_t key_count = 0;
 
-  list_foreach (key, lines_at (answer, "key"))
-    if (key_i < OWN_KEYS)
-      machine->own_keys[key_i] = hash_of (json_string_value (key));
-  list_foreach (line, lines) {
-    char *comment = files_text ("%s", json_string_value (line));
+  foreach_line (key, answer, "key") if (key_count < OWN_KEYS)
+    machine->own_keys[key_count++] = hash_of (key->value);
+  foreach_line (line, answer, "login")
+  {
+    char *comment = files_text ("%s", line->value);
     const char *key = strsep (&comment, " ");
     bool is_root = comment != NULL && strncmp (comment, "root@", 5) == 0;
 
-    logins[line_i] = (struct login){
-      hash_of (keep_text (answer, "login-keys", key)),
-      is_root ? keep_name (answer, "names", comment + 5) : ""
+    lists_add_text (&answer->login_keys, "%s", key);
+    machine->logins = vector_grow (machine->logins, machine->login_count,
+                                   sizeof *machine->logins);
+    machine->logins[machine->login_count++] = (struct login){
+      hash_of (key), is_root ? keep_name (answer, comment + 5) : ""
     };
   }
-  machine->logins = logins;
-  machine->login_count = json_array_size (lines);
 }
 
 bool
@@ -237,28 +260,26 @@ facts_revoke_at_witness (const struct change *change, const char *destination)
 
   if (!standing_shares_secret (&self->record, self, SECRET_WITNESS))
     return true;
-  json_auto_t *output = remote_script (&target, script,
-                                       WORDS ("describe_logins"), STEP_MS);
-  json_auto_t *answer = output != NULL
-    ? split_lines (json_string_value (output))
-    : NULL;
+  CLEANUP_FREE char *output = remote_script_typed (
+    &target, script, WORDS ("describe_logins"), STEP_MS);
   struct machine witness = { .role = ROLE_WITNESS };
 
-  if (answer == NULL)
+  if (output == NULL)
     return false;
+  struct facts_answer *answer = split_lines (output);
+
   read_logins (answer, &witness);
   for (size_t i = 0; i < witness.login_count; i++)
     if (decide_revokes_at_witness (&change->facts, &witness.logins[i]))
-      format_append (&keys, "%s\n",
-                     json_string_value (
-                       json_array_get (lines_at (answer, "login-keys"), i)));
+      format_append (&keys, "%s\n", answer->login_keys.at[i]);
   free (witness.logins);
+  free_answer (answer);
   if (keys == NULL)
     return true;
   printf ("Revoking the login of the retired host on %s\n", destination);
   CLEANUP_FREE char *text = format_text ("%s%s", script, keys);
-  json_auto_t *revoked = remote_script (&target, text, WORDS ("revoke"),
-                                        STEP_MS);
+  CLEANUP_FREE char *revoked = remote_script_typed (&target, text,
+                                                    WORDS ("revoke"), STEP_MS);
 
   return revoked != NULL;
 }
@@ -266,84 +287,87 @@ facts_revoke_at_witness (const struct change *change, const char *destination)
 const char *
 facts_login_key (const struct change *change, size_t i, size_t index)
 {
-  return json_string_value (
-    json_array_get (lines_at (change->answers[i], "login-keys"), index));
+  return change->answers[i]->login_keys.at[index];
+}
+
+const char *
+facts_stamp (const struct change *change, size_t i)
+{
+  return first_line (change->answers[i], "stamp");
 }
 
 static void
-read_copies (json_t *answer, const json_t *list, struct machine *machine)
+read_copies (struct facts_answer *answer, struct machine *machine)
 {
-  struct volume_copy *copies = allocate (json_array_size (list),
-                                         sizeof *copies);
+  machine->copies = allocate (answer->copies.count, sizeof *machine->copies);
+  vector_foreach (copy, answer->copies) {
+    const struct node_status *status = &copy->row.status;
 
-  list_foreach (entry, list) {
-    const char *peer = text_at (json_object_get (entry, "peer"), "name");
-
-    copies[entry_i] = (struct volume_copy){
-      .name = text_at (entry, "volume"),
-      .id = id_at (entry, "id"),
-      .node = id_at (entry, "node"),
-      .peer = id_at (entry, "peer_node"),
-      .epoch = number_at (entry, "epoch"),
-      .is_connected = node_state_of (entry).is_connected,
-      .is_outdated = is_true (entry, "outdated"),
-      .is_ready = node_state_of (entry).is_ready,
+    machine->copies[machine->copy_count++] = (struct volume_copy){
+      .name = copy->row.name,
+      .id = copy->id,
+      .node = copy->node,
+      .peer = copy->peer,
+      .epoch = copy->epoch,
+      .is_connected = status->state.is_connected,
+      .is_outdated = copy->is_outdated,
+      .is_ready = status->state.is_ready,
     };
-    if (peer[0] != '\0')
-      machine->peer_name = keep_name (answer, "names", peer);
+    if (status->peer.exists && status->peer.name[0] != '\0')
+      machine->peer_name = keep_name (answer, status->peer.name);
   }
-  machine->copies = copies;
-  machine->copy_count = json_array_size (list);
-  machine->knows_copies = json_is_array (list);
 }
 
 /* Does the machine with ANSWER have this host's witness, or its only etcd? */
 static bool
-runs_witness (const struct change *change, const json_t *answer)
+runs_witness (const struct change *change, const struct facts_answer *answer)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   const char *url = conf_value (pair, "etcd");
 
-  list_foreach (address, lines_at (answer, "address"))
-    if (url != NULL && strchr (url, ',') == NULL &&
-        (strstr (url, files_text ("/%s:", json_string_value (address))) ||
-         strstr (url, files_text ("[%s]", json_string_value (address)))))
-      return true;
-  return list_has_text (lines_at (answer, "instance"),
-                        first_line (change->answers[0], "witness"));
+  foreach_line (
+    address, answer,
+    "address") if (url != NULL && strchr (url, ',') == NULL &&
+                   (strstr (url, files_text ("/%s:", address->value)) ||
+                    strstr (url,
+                            files_text ("[%s]", address->value)))) return true;
+  foreach_line (
+    instance, answer,
+    "instance") if (strcmp (instance->value,
+                            first_line (change->answers[0], "witness")) ==
+                    0) return true;
+  return false;
 }
 
 static void
 read_answer (struct change *change, size_t i)
 {
   struct machine *machine = &change->facts.machines[i];
-  json_t *answer = change->answers[i];
+  struct facts_answer *answer = change->answers[i];
   uint64_t version = version_number (first_line (answer, "duetctl"));
 
   machine->answers = true;
   machine->is_too_old = version != 0 &&
     version < version_number (DUET_OLDEST_RELEASE);
-  machine->name = keep_name (answer, "names", first_line (answer, "name"));
+  machine->name = keep_name (answer, first_line (answer, "name"));
   machine->token = hash_of (first_line (answer, "token"));
   machine->id = strtoull (first_line (answer, "id"), NULL, 16);
-  machine->addresses = texts_of (lines_at (answer, "address"));
+  foreach_line (address, answer, "address")
+    add_text (&machine->addresses, address->value);
   machine->conf = hash_of (first_line (answer, "conf"));
   machine->secrets[SECRET_LINK] = hash_of (first_line (answer, "link"));
   machine->secrets[SECRET_NBD] = hash_of (first_line (answer, "nbd"));
   machine->secrets[SECRET_WITNESS] = strtoull (first_line (answer, "witness"),
                                                NULL, 16);
   machine->runs_witness = runs_witness (change, answer);
-  json_object_set_new (answer, "stamp",
-                       json_string (first_line (answer, "stamp")));
-  record_parse (parse_lines (answer, "record"), &machine->record);
+  parse_lines (answer, "record", AS (record_file, &answer->record));
+  record_parse (&answer->record, &machine->record);
   read_nodes (answer, machine);
   read_logins (answer, machine);
-  if (i == 0)
-    json_object_set_new (answer, "copies", facts_list_copies ());
-  read_copies (answer,
-               i == 0 ? json_object_get (answer, "copies")
-                      : parse_lines (answer, "copies"),
-               machine);
+  machine->knows_copies = i == 0 ? facts_list_copies (&answer->copies)
+                                 : first_line (answer, "copies")[0] == '[' &&
+      parse_lines (answer, "copies", AS (facts_copies, &answer->copies));
+  read_copies (answer, machine);
 }
 
 /* ------------------------------------------------------------------- survey */
@@ -360,7 +384,7 @@ forget_answer (struct change *change, size_t i)
   free (machine->logins);
   free (machine->copies);
   free (machine->record.volumes);
-  json_decref (change->answers[i]);
+  free_answer (change->answers[i]);
   change->answers[i] = NULL;
   *machine = (struct machine){
     .role = machine->role,
@@ -393,11 +417,11 @@ facts_survey (struct change *change)
   for (size_t i = 0; i < change->facts.count; i++)
     scripts[i] = start_survey (change, i);
   for (size_t i = 0; i < change->facts.count; i++) {
-    json_auto_t *output = remote_script_end (scripts[i]);
+    CLEANUP_FREE char *output = remote_script_end_typed (scripts[i]);
 
     change->is_lost[i] = output == NULL;
     if (output != NULL) {
-      change->answers[i] = split_lines (json_string_value (output));
+      change->answers[i] = split_lines (output);
       read_answer (change, i);
     }
   }

@@ -120,11 +120,15 @@ find_record (struct cluster *cluster, uint64_t revision)
 static json_t *
 read_applied_files (const struct volume_conf *pair)
 {
-  json_t *files = shared_files_read (pair), *text = applied_text (pair);
+  AUTO (pairs, files) = {};
+  CLEANUP_FREE char *text = applied_text (pair);
+
+  if (!shared_files_read (pair, &files))
+    return NULL;
 
   if (text != NULL)
-    json_object_set_new (files, pair->path, text);
-  return files;
+    lists_set (&files, pair->path, text);
+  return schema_render ((struct schema_ref){ &applied_files_schema, &files });
 }
 
 /* What the host that asks has at present. */
@@ -160,9 +164,11 @@ catch_up_answer (struct cluster *cluster, const json_t *request)
       record_has_retired (strtoull (question.host, NULL, 16)) ||
       !cluster_record_has_host (&cluster->record, question.host))
     return json_object ();
+  AUTO (record_file, hosts) = record_to_file (record_stored ());
+
   return json_pack ("{s:O, s:o, s:o, s:o}", "etcd", etcd, "record",
                     schema_render (AS (cluster_record, &cluster->record)),
-                    "hosts", record_json (record_stored ()), "files",
+                    "hosts", schema_render (AS (record_file, &hosts)), "files",
                     read_applied_files (cluster->pair));
 }
 
@@ -227,9 +233,11 @@ follow_record (struct cluster *cluster, const struct cluster_record *record)
 static bool
 store_files (const struct offer *offer)
 {
+  AUTO (pairs, files) = pairs_take (json_incref (offer->files));
+
   return conf_files_write (instance_urls_path (offer->ca),
                            files_text ("%s\n", offer->urls)) &&
-    applied_store (offer->files, true);
+    applied_store (files, true);
 }
 
 /* The move is over for the other hosts, so the previous etcd is of no use. */
@@ -264,8 +272,10 @@ adopt (struct cluster *cluster, const char *source, const struct offer *offer)
   if (lock == -1 || !catch_up_has_same_etcd (pair, cluster->pair) ||
       offer->record.revision < stored.revision)
     return false;
+  AUTO (record_file, hosts) = record_file_take (json_incref (offer->host_list));
+
   /* A removed host must lose its login here before the new keys arrive. */
-  if (!change_adopt_record (offer->host_list))
+  if (!change_adopt_record (&hosts))
     return false;
   complain ("this host has missed a change of the cluster.  It takes %s and "
             "the keys from %s.",

@@ -404,6 +404,7 @@ int cluster_change_volume (const struct volume_request *request);
 /* -------------------------------------------------------------------- use.c */
 
 struct takeover_request;
+struct takeover_result;
 
 /* Follows the record before a guest starts, because NAME may have passed to
  * another volume.  Returns an exit status.
@@ -414,7 +415,7 @@ int use_confirm_names_typed (struct strings names);
 int use_confirm_names (const json_t *names);
 /* What takeover_run is for a pair. */
 int use_volume (const struct takeover_request *request, const char *name,
-                json_t **result);
+                struct takeover_result *result);
 
 /* ------------------------------------------------------------- etcd-hosts.c */
 

@@ -121,7 +121,8 @@ list_hosts (const struct apply *apply, struct cluster_hosts *hosts)
 /* Adds a volume of the pair to RECORD, from its VOLUME in the survey. */
 static bool
 adopt_volume (const struct apply *apply, struct cluster_record *record,
-              const char *key, const char *name, const json_t *volume)
+              const char *key, const char *name,
+              const struct surveyed_volume *volume)
 {
   static const char *const fixed[] = { "file",    "meta",       "control",
                                        "arbiter", "etcd",       "etcd-prefix",
@@ -130,9 +131,9 @@ adopt_volume (const struct apply *apply, struct cluster_record *record,
   char error[CONF_ERROR], id[ID_TEXT];
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_CONF struct volume_conf *conf = conf_parse_in_pair (
-    path, surveyed_volume (volume).text, NULL, error);
+    path, volume->text, NULL, error);
 
-  if (conf == NULL || surveyed_volume (volume).id == 0)
+  if (conf == NULL || volume->id[0] == '\0')
     return fail_with (false, "%s has no copy here.  First run: duetctl apply",
                       name);
   for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
@@ -150,11 +151,11 @@ adopt_volume (const struct apply *apply, struct cluster_record *record,
     .key = format_text ("%s", key),
     .name = format_text ("%s", name),
     .pool = format_text ("%s", pools_of_volume (conf)),
-    .text = format_text ("%s", surveyed_volume (volume).text),
+    .text = format_text ("%s", volume->text),
     .has_id = true,
   };
 
-  id_text (surveyed_volume (volume).id, entry.id);
+  strcpy (entry.id, volume->id);
   for (int i = 0; i < CONF_NODES; i++)
     lists_count (&entry.hosts, id_text (ids[i], id), 0);
   vector_add (&record->volumes, entry);
@@ -164,21 +165,21 @@ adopt_volume (const struct apply *apply, struct cluster_record *record,
 static bool
 record_of_pair (struct apply *apply, struct cluster_record *record)
 {
-  json_auto_t *names = step_survey (apply, NULL) ? plan_volumes (apply) : NULL;
+  bool is_surveyed = step_survey (apply, NULL);
+  AUTO (pairs, names) = is_surveyed ? plan_volumes (apply) : (struct pairs){};
 
   apply_foreach (host, apply)
-    object_foreach (name, volume, surveyed_host (host->survey).volumes)
-      if (surveyed_volume (volume).skipped != NULL &&
-          strcmp (surveyed_volume (volume).skipped, SURVEY_FOREIGN) != 0)
+    vector_foreach (volume, host->survey.volumes)
+      if (volume->skipped != NULL &&
+          strcmp (volume->skipped, SURVEY_FOREIGN) != 0)
         return fail_with (false, "%s: %s.  First run on %s: duetctl finish",
-                          name, surveyed_volume (volume).skipped,
-                          host->node->name);
-  object_foreach (name, id, names)
-    if (!adopt_volume (apply, record, json_string_value (id), name,
-                       survey_volume (apply->hosts[0].survey, name)))
+                          volume->name, volume->skipped, host->node->name);
+  vector_foreach (one, names)
+    if (!adopt_volume (apply, record, one->value, one->key,
+                       survey_volume (&apply->hosts[0].survey, one->key)))
       return false;
   record->format = record->revision = 1;
-  return record->exists = names != NULL;
+  return record->exists = is_surveyed;
 }
 
 /* If etcd does not answer, the copies have all that these hosts have acted on.
@@ -270,7 +271,7 @@ static bool
 check_all_connected (const struct apply *apply,
                      const struct cluster_record *record)
 {
-  if (apply->task != NULL || apply->has_new_addresses || apply->has_lost_etcd ||
+  if (apply->task.exists || apply->has_new_addresses || apply->has_lost_etcd ||
       only_removes_lost_hosts (apply->change))
     return true;
   vector_foreach (entry, record->volumes)
@@ -444,9 +445,9 @@ move_to_new_etcd (struct apply *apply, struct cluster_record *record,
     list_hosts (apply, &record->hosts);
     etcd_move_begin (record, has_previous ? previous.id : NULL, instance.id,
                      is_intact);
-    if (cluster_connect (&next,
-                         edit_parse (text_at (apply->files, apply->pair->path)),
-                         NULL) &&
+    if (cluster_connect (
+          &next, edit_parse (lists_get (apply->files, apply->pair->path)),
+          NULL) &&
         cluster_seed (&next, record))
       status = apply_execute (apply);
   }
@@ -461,8 +462,10 @@ keep_etcd (struct apply *apply)
 {
   const char *path = instance_urls_path (conf_value (apply->pair, "etcd-ca"));
 
-  if (files_exists (path))
-    json_object_set_new (apply->files, path, conf_files_text (path));
+  CLEANUP_FREE char *text = shared_files_text (path);
+
+  if (text != NULL)
+    lists_set (&apply->files, path, text);
   return apply_execute (apply);
 }
 

@@ -105,11 +105,11 @@ static bool
 is_node_stale (const char *name)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *words = unit_state_command (units_main_pid ("duet", name));
+  AUTO (strings, words) = unit_state_command (units_main_pid ("duet", name));
   const char *start = "etcd-ca=", *wanted = conf_value (pair, "etcd-ca");
 
-  list_foreach (one, words) {
-    const char *word = json_string_value (one);
+  vector_foreach (one, words) {
+    const char *word = *one;
 
     if (wanted != NULL && strncmp (word, start, strlen (start)) == 0)
       return strcmp (word + strlen (start), wanted) != 0;
@@ -266,10 +266,10 @@ stop_previous (struct apply *apply, const char *id)
   if (apply->has_stopped_etcd)
     return true;
   waiting_set_step ("stopping the previous etcd");
-  apply->has_stopped_etcd = step_run_all (apply,
-                                          json_pack ("{s:s, s:s, s:b}", "step",
-                                                     "forget", "witness", id,
-                                                     "keeps_file", true));
+  apply->has_stopped_etcd = step_run_all (
+    apply,
+    (struct step_request){
+      .step = "forget", .witness = id, .keeps_file = true });
   return apply->has_stopped_etcd;
 }
 

@@ -339,8 +339,8 @@ get_credentials (const struct members *members, const char *addresses)
         node_of (members, member->host) == NULL)
       continue;
     struct remote_target target = target_of (members, member->host);
-    char *credentials = schema_take_text (
-      instance_certify (&members->instance, &target, addresses));
+    char *credentials = instance_certify (&members->instance, &target,
+                                          addresses);
 
     if (credentials != NULL)
       return credentials;

@@ -220,8 +220,7 @@ check_start (const char *name, const char *text, struct strings words)
 static struct strings
 read_applied (const char *name)
 {
-  struct strings words = strings_take (
-    unit_state_command (units_main_pid ("duet", name)));
+  struct strings words = unit_state_command (units_main_pid ("duet", name));
 
   if (find_setting (words, "peer=") == NULL)
     strings_clear (&words);

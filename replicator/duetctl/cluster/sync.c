@@ -666,8 +666,8 @@ finish_renames (struct cluster *cluster)
 
   vector_foreach (one, names) {
     const char *name = *one;
-    json_auto_t *task = task_read (name, TASK_RENAME);
-    const char *new_name = task_content_rename (task).new_name;
+    AUTO (task_rename, task) = task_content_rename (name);
+    const char *new_name = task.new_name;
     CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
       is_volume (name) ? name : new_name);
 

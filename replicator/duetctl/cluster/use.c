@@ -133,7 +133,7 @@ use_confirm_names_typed (struct strings names)
 
 int
 use_volume (const struct takeover_request *request, const char *name,
-            json_t **result)
+            struct takeover_result *result)
 {
   int status = use_confirm_name (name);
 
@@ -148,8 +148,8 @@ use_volume (const struct takeover_request *request, const char *name,
       !units_start_proxy (name))
     status = EXIT_REFUSED;
   if (status == EXIT_OK && result != NULL)
-    *result = json_pack ("{s:s, s:n, s:n, s:b, s:n, s:O, s:O}", "action",
-                         "none", "cause", "message", "outdated", false,
-                         "record", "status", node, "problems", problems);
+    schema_take (AS (takeover_result, result),
+                 json_pack ("{s:s, s:O, s:O}", "action", "none", "status", node,
+                            "problems", problems));
   return status;
 }

@@ -86,9 +86,11 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
 static bool
 needs_no_take (const struct volume_conf *conf, const json_t *node)
 {
+  AUTO (node_status, status) = node_status_take (json_incref ((json_t *) node));
+
   return (node_state_of (node).is_ready ||
           node_state_of (node).peer_is_in_charge) &&
-    take_is_held_here (conf, node);
+    take_is_held_here (conf, &status);
 }
 
 static int
@@ -100,9 +102,10 @@ take_one (const struct target *target)
     target->volume->name);
   json_auto_t *node = NULL;
   CLEANUP_FREE char *socket = location_choose (&location, &node);
+  AUTO (node_status, first) = node_status_take (json_incref (node));
   int status = EXIT_OK;
 
-  if (!take_is_exclusive (conf, node))
+  if (!take_is_exclusive (conf, &first))
     return skip (target, "it does not have clients=one");
   if (needs_no_take (conf, node))
     node = present_confirm (socket, node, &status);

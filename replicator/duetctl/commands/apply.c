@@ -13,7 +13,7 @@ enum { PORTS_S = 5 };
 static bool
 has_new_addresses (const struct apply *apply)
 {
-  object_foreach (name, volume, surveyed_host (apply->hosts[0].survey).volumes)
+  vector_foreach (volume, apply->hosts[0].survey.volumes)
     if (survey_changes (volume, "peer=") || survey_changes (volume, "listen="))
       return true;
   return false;
@@ -34,7 +34,7 @@ apply_preview (struct apply *apply, const struct command_line *line)
   if ((plan_show (apply) || any) && !is_given (line, OPTION_YES) &&
       !terminal_agree ("Apply this plan?"))
     return EXIT_REFUSED;
-  json_object_update_new (apply->confirmed, plan_single_copies (apply));
+  plan_add_single_copies (apply, &apply->confirmed);
   return EXIT_OK;
 }
 
@@ -51,7 +51,8 @@ execute (struct change *change, size_t machine)
 static bool
 has_pair (const struct apply *apply, const char *text)
 {
-  return text != NULL && text_is (apply->files, apply->pair->path, text);
+  return text != NULL &&
+    strcmp (lists_get (apply->files, apply->pair->path), text) == 0;
 }
 
 /* Loads the command that has written the task of KIND.  Returns EXIT_NO_VOLUME
@@ -60,25 +61,24 @@ has_pair (const struct apply *apply, const char *text)
 static int
 load_task (struct apply *apply, enum task_kind kind)
 {
-  json_auto_t *task = task_read (PAIR_NAME, kind);
+  AUTO (apply_task, task) = apply_read_task (kind);
 
-  if (task == NULL)
+  if (!task.exists)
     return EXIT_NO_VOLUME;
   if (!apply_load (apply, NULL))
     return EXIT_REFUSED;
-  json_decref (apply->task);
-  apply->task = json_incref (task);
-  struct apply_task parsed = apply_parse_task (task);
-
-  apply->key_name = parsed.key_name;
-  apply->peer_via = parsed.peer_via;
-  apply->volume = parsed.volume;
-  apply->setting = parsed.setting;
+  apply_task_clear (&apply->task);
+  apply->task = task;
+  task = (struct apply_task){};
+  apply->key_name = apply->task.key_name;
+  apply->peer_via = apply->task.peer_via;
+  apply->volume = apply->task.volume;
+  apply->setting = apply->task.setting;
   /* The command may have been killed before it stored its new pair.conf. */
-  if (has_pair (apply, json_string_value (parsed.old_pair)) &&
-      !apply_use_pair (apply, parsed.pair))
+  if (has_pair (apply, apply->task.old_pair) &&
+      !apply_use_pair (apply, apply->task.pair))
     return EXIT_REFUSED;
-  if (kind == TASK_APPLY && !has_pair (apply, parsed.pair))
+  if (kind == TASK_APPLY && !has_pair (apply, apply->task.pair))
     return fail_with (
       EXIT_REFUSED,
       "%s has changed since its plan was confirmed.  Run duetctl apply.",
@@ -106,9 +106,7 @@ undo_witness (struct change *change, size_t machine)
   struct apply *apply = change->context;
 
   (void) machine;
-  return instance_undo (apply, apply_parse_task (apply->task).witness)
-    ? EXIT_OK
-    : EXIT_REFUSED;
+  return instance_undo (apply, apply->task.witness) ? EXIT_OK : EXIT_REFUSED;
 }
 
 static int
@@ -178,13 +176,13 @@ load_command (struct change *change)
   struct apply *apply = change->context;
   const struct command_line *line = apply->line;
   const char *path = line->options[OPTION_FROM];
-  json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
+  CLEANUP_FREE char *text = path != NULL ? shared_files_text (path) : NULL;
 
   if (path != NULL && text == NULL)
     return fail_with (EXIT_REFUSED,
                       "--from=%s: this file cannot be read as text.", path);
   if (!apply_load (apply, line->peer_via) ||
-      (text != NULL && !apply_use_pair (apply, json_string_value (text))))
+      (text != NULL && !apply_use_pair (apply, text)))
     return EXIT_REFUSED;
   if (is_given (line, OPTION_NEW_KEYS) && apply->key_name == NULL)
     apply->key_name = apply->new_key_name = shared_files_new_key_name ();

@@ -30,6 +30,15 @@ enum {
   LINK_MS = 30000, /* how long to wait for udev's symlink */
 };
 
+struct attach_failure {
+  const char *cause;
+};
+
+SCHEMA_DECLARE (attach_failure);
+#define SELF attach_failure
+SCHEMA_STRUCT (attach_failure, OBJECT, FIELD (cause, "cause", .always = true));
+#undef SELF
+
 /* Returns the number in /dev/nbdN or nbdN, or DEVICE_NONE after printing an
  * error.
  */
@@ -66,7 +75,7 @@ static int
 keep_attached (const char *volume, int index)
 {
   char error[ATTACHMENT_ERROR];
-  json_auto_t *cause = NULL, *failure = NULL;
+  CLEANUP_FREE char *cause = NULL;
   struct driver driver;
   struct attachment attachment = {
     .volume = volume,
@@ -79,7 +88,7 @@ keep_attached (const char *volume, int index)
 
   complain_collect (true);
   has_driver = nbd_device_open_driver (&driver);
-  cause = complain_take ();
+  cause = complain_take_typed ();
   complain_collect (false);
   if (has_driver) {
     prepare_process ();
@@ -88,12 +97,12 @@ keep_attached (const char *volume, int index)
   }
   if (attached)
     return EXIT_OK;
-  failure = json_pack ("{s:s}", "cause",
-                       has_driver ? files_text ("%s.", error)
-                                  : json_string_value (cause));
-  complain ("%s: %s", volume, format_get_text (failure, "cause"));
+  struct attach_failure failure = { has_driver ? files_text ("%s.", error)
+                                               : cause };
+
+  complain ("%s: %s", volume, failure.cause);
   if (geteuid () == 0)
-    files_save (CAUSE_FILE (volume), failure);
+    files_save_typed (CAUSE_FILE (volume), AS (attach_failure, &failure));
   return EXIT_REFUSED;
 }
 
@@ -117,11 +126,10 @@ save_device (const char *volume, int index)
 static void
 report_failure (const char *volume)
 {
-  json_auto_t *failure = files_load (CAUSE_FILE (volume));
+  AUTO (attach_failure, failure) = {};
 
-  if (failure != NULL)
-    complain ("%s is not attached: %s", volume,
-              format_get_text (failure, "cause"));
+  if (files_load_typed (CAUSE_FILE (volume), AS (attach_failure, &failure)))
+    complain ("%s is not attached: %s", volume, failure.cause);
   else
     complain ("%s is not attached: journalctl -u duet-attach@%s shows why.",
               volume, volume);

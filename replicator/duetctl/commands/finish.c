@@ -60,11 +60,14 @@ run_finish (const struct command_line *line)
 
   task_begin_finishing ();
   for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
-    json_auto_t *names = line->volume != NULL ? json_pack ("[s]", line->volume)
-                                              : task_list (kind);
+    AUTO (strings, names) = {};
 
-    list_foreach (name, names) {
-      int one = finish_task (kind, json_string_value (name));
+    if (line->volume != NULL)
+      lists_add_text (&names, "%s", line->volume);
+    else
+      names = task_list_typed (kind);
+    vector_foreach (name, names) {
+      int one = finish_task (kind, *name);
 
       if (one != EXIT_OK)
         status = one;

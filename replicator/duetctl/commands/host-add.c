@@ -138,8 +138,8 @@ load (struct change *change)
   change_add_hosts (change, setup->pair, volume_via (setup->pair));
   setup->members = change->facts.count;
   list_recorded (addition);
-  list_foreach (destination, setup->destinations)
-    if (!add_destination (setup, json_string_value (destination)))
+  vector_foreach (destination, setup->destinations)
+    if (!add_destination (setup, *destination))
       return EXIT_REFUSED;
   setup->host_count = change->facts.count;
   change->request.joining = setup->host_count - setup->members;
@@ -201,7 +201,7 @@ next_text (const struct setup *setup)
     if (strcmp (pair->lines[i].key, "etcd-prefix") == 0 ||
         (setup->sets_logins && strcmp (pair->lines[i].key, "peer-via") == 0))
       lines[i] = "";
-  text = edit_pair (pair, text_at (setup->apply.files, pair->path), lines);
+  text = edit_pair (pair, lists_get (setup->apply.files, pair->path), lines);
   format_append (&text, "%s" CLUSTER_LINE,
                  setup->sets_logins ? "peer-via=ssh\n" : "");
   return text;
@@ -371,8 +371,8 @@ add_hosts (const struct command_line *line, enum setup_mode mode,
       ? line->options[OPTION_DURABILITY]
       : "",
     .setup.pool = line->options[OPTION_FROM],
-    .setup.destinations = line->words[0] != NULL ? list_split (line->words[0])
-                                                 : NULL,
+    .setup.destinations = line->words[0] != NULL ? lists_split (line->words[0])
+                                                 : (struct strings){},
     .network = is_given (line, OPTION_NETWORK) ? line->options[OPTION_NETWORK]
                                                : "",
     .edited = edited,

@@ -223,8 +223,11 @@ answer (json_t *received, const struct request *request)
     return join (request->logins) && reply_empty ();
   if (strcmp (step, "record") == 0)
     return show_record ();
-  if (strcmp (step, "hosts") == 0)
-    return reply_json (record_json (record_stored ()));
+  if (strcmp (step, "hosts") == 0) {
+    AUTO (record_file, file) = record_to_file (record_stored ());
+
+    return reply_json (schema_render (AS (record_file, &file)));
+  }
   if (strcmp (step, "empty") == 0)
     return describe_data (request->volume);
   if (strcmp (step, "follow") == 0)

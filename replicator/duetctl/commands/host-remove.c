@@ -46,9 +46,10 @@ ask_for_name (const struct volume_conf *pair, const char *name)
       ? remote_send (volume_via (pair), node, WORDS ("host", "--second"),
                      request)
       : NULL;
+    AUTO (record_file, file) = record_file_take (json_incref (list));
     struct record record;
 
-    record_parse (list, &record);
+    record_parse (&file, &record);
     free (record.volumes);
     for (size_t i = 0; i < record.host_count; i++)
       if (names_is_host (record.hosts[i].name, name))
@@ -118,8 +119,8 @@ load (struct change *change)
           is_leaving (removal, host->node->name))
         lines[i] = "";
   free (removal->text);
-  removal->text = edit_pair (apply->pair,
-                             text_at (apply->files, apply->pair->path), lines);
+  removal->text = edit_pair (
+    apply->pair, lists_get (apply->files, apply->pair->path), lines);
   if (!apply_use_pair (apply, removal->text))
     return EXIT_REFUSED;
   apply_add_hosts (apply);
@@ -631,7 +632,7 @@ work (struct change *change, size_t machine)
   for (size_t i = 1; i < change->facts.count && status == EXIT_OK; i++)
     if (change->facts.machines[i].role == ROLE_FORMER &&
         decide_changes (&change->plan, i))
-      json_decref (facts_run_script (change, i, WORDS ("leave_cluster"), NULL));
+      free (facts_run_script (change, i, WORDS ("leave_cluster"), NULL));
   return status;
 }
 

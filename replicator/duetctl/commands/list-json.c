@@ -107,8 +107,10 @@ list_show_json (const struct volume_rows *rows, const struct volumes *volumes,
 int
 list_copies (const struct command_line *line)
 {
-  json_auto_t *copies = facts_list_copies ();
+  AUTO (facts_copies, copies) = {};
 
-  return commands_needs_text (line, copies) || copies == NULL ? EXIT_REFUSED
-                                                              : EXIT_OK;
+  if (!facts_list_copies (&copies) || !is_given (line, OPTION_JSON))
+    return EXIT_REFUSED;
+  terminal_show_json_typed (AS (facts_copies, &copies));
+  return EXIT_OK;
 }

@@ -82,9 +82,9 @@ has_device (struct mapping *mapping)
     return false;
 
   /* A partition has the same file, and comes after its device. */
-  json_auto_t *devices = files_glob ("/dev/loop[0-9]*");
-  list_foreach (device, devices) {
-    snprintf (mapping->device, TEXT, "%s", json_string_value (device));
+  AUTO (strings, devices) = files_glob_typed ("/dev/loop[0-9]*");
+  vector_foreach (device, devices) {
+    snprintf (mapping->device, TEXT, "%s", *device);
 
     CLEANUP_CLOSE int fd = open (mapping->device, O_RDONLY | O_CLOEXEC);
     if (fd != -1 && ioctl (fd, LOOP_GET_STATUS64, &info) == 0 &&
@@ -218,13 +218,13 @@ detach (struct mapping *mapping)
 static bool
 detach_unmounted_snapshots (const struct mapping *volume)
 {
-  json_auto_t *folders = files_glob (files_text ("%s@*", volume->folder));
+  AUTO (strings,
+        folders) = files_glob_typed (files_text ("%s@*", volume->folder));
   struct mapping mapping;
   bool done = true;
 
-  list_foreach (folder, folders)
-    if (describe (&mapping, volume->volume,
-                  strchr (json_string_value (folder), '@') + 1) &&
+  vector_foreach (folder, folders)
+    if (describe (&mapping, volume->volume, strchr (*folder, '@') + 1) &&
         is_unmounted (&mapping))
       done &= detach (&mapping);
   return done;

@@ -167,7 +167,7 @@ show_clients (const struct volumes *volumes, const char *host)
       printf ("These volumes are still in use on %s.  Migrate or stop their "
               "guests:\n",
               host);
-    json_auto_t *guests = guests_read ();
+    AUTO (guest_disks, guests) = guests_read ();
 
     if (guests_user_of (guests, name) != 0)
       printf ("  %s (guest %u)\n", name, guests_user_of (guests, name));

@@ -17,12 +17,13 @@ act_on_node (const struct volume *volume, const char *mount,
              const struct pool_probe *probe)
 {
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
-  json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
+                                                        volume->conf);
 
-  switch (pool_choose_action (probe, node_state_of (status).is_in_sync)) {
+  switch (pool_choose_action (probe, status.state.is_in_sync)) {
   case POOL_LEAVE_NODE: break;
   case POOL_TEST_NODE:
-    json_decref (ask_quietly (control, json_pack ("{s:s}", "command", "save")));
+    ask_quietly_typed (control, REQUEST ("save"), NO_STRUCT);
     break;
   case POOL_STOP_NODE:
     if (pool_copies_is_stored_in (mount, volume))
@@ -67,7 +68,8 @@ int
 run_pool_check (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *all = pool_list (pair), *pools = json_array ();
+  AUTO (strings, all) = pool_list_typed (pair);
+  CLEANUP_VECTOR struct strings pools = {};
 
   (void) line;
   if (!has_pools (pair))
@@ -75,20 +77,18 @@ run_pool_check (const struct command_line *line)
   /* A probe would keep the old disk from being unmounted.  But a boot starts
    * its nodes again, so these test it as if a probe had not ended.
    */
-  list_foreach (pool, all)
-    if (pool_health_awaits_disk (json_string_value (pool)))
-      act_on_pool (pair, json_string_value (pool),
-                   &(struct pool_probe){ .has_ended = false });
+  vector_foreach (pool, all)
+    if (pool_health_awaits_disk (*pool))
+      act_on_pool (pair, *pool, &(struct pool_probe){ .has_ended = false });
     else
-      json_array_append (pools, pool);
-  CLEANUP_FREE struct pool_probe *probes = calloc (json_array_size (all),
-                                                   sizeof *probes);
+      vector_add (&pools, *pool);
+  CLEANUP_FREE struct pool_probe *probes = calloc (all.count, sizeof *probes);
 
   if (probes == NULL)
     abort ();
-  bool is_stored = pool_health_check (pair, pools, probes);
+  bool is_stored = pool_health_check_typed (pair, pools, probes);
 
-  list_foreach (pool, pools)
-    act_on_pool (pair, json_string_value (pool), &probes[pool_i]);
+  vector_foreach (pool, pools)
+    act_on_pool (pair, *pool, &probes[pool - pools.at]);
   return is_stored ? EXIT_OK : EXIT_REFUSED;
 }

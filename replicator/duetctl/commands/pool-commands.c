@@ -18,61 +18,82 @@
 
 /* -------------------------------------------------------------------- list */
 
-/* Returns the state of POOL from LIST, which the other HOST has sent.  If LIST
- * is NULL or lacks the pool, the values are null.
- */
-static json_t *
-find_state (const json_t *list, const char *pool, const char *host)
-{
-  const json_t *hosts = listed_find_pool (list, pool);
+/* An item of "duetctl pool list --json". */
+struct pool_row {
+  const char *name;
+  bool is_of_cluster;
+  struct pool_hosts hosts; /* this host is the first one */
+};
 
-  if (hosts != NULL)
-    return json_incref (json_array_get (hosts, 0));
-  return json_pack ("{s:s, s:n, s:n, s:s, s:n, s:n}", "host", host, "folder",
-                    "mounted", "state", "unknown", "free_bytes", "total_bytes");
+VECTOR (pool_rows, struct pool_row);
+SCHEMA_DECLARE (pool_rows);
+#define SELF pool_row
+static SCHEMA_STRUCT (pool_row, OBJECT, FIELD (name, "pool"),
+                      FIELD (is_of_cluster, "cluster"),
+                      FIELD_OF (pool_hosts, hosts, "hosts", .always = true));
+#undef SELF
+SCHEMA_VECTOR (pool_rows, LIST, pool_row);
+
+/* Returns the state of POOL from LIST, which the other HOST has sent.  If LIST
+ * lacks the pool, the values are unknown.
+ */
+static struct pool_facts
+find_state (struct pool_rows list, const char *pool, const char *host)
+{
+  const struct pool_row *row = vector_find (list, name, pool);
+  const struct pool_facts unknown = { .host = host, .state_name = "unknown" };
+  struct pool_facts state = {};
+
+  pool_facts_set (
+    &state, row != NULL && row->hosts.count > 0 ? row->hosts.at : &unknown);
+  return state;
 }
 
-static json_t *
+static struct pool_row
 describe (const struct volume_conf *pair, const char *pool,
-          const json_t *peer_list)
+          struct pool_rows peer_list)
 {
   const struct conf_node *peer = volume_other_node (pair);
+  struct pool_row row = { .name = lists_copy_text (pool),
+                          .is_of_cluster = conf_is_cluster (pair) };
   char host[CONF_HOST];
   int me = conf_this_node (pair, host);
 
-  if (conf_is_cluster (pair))
-    return json_pack ("{s:s, s:b, s:o}", "pool", pool, "cluster", true, "hosts",
-                      report_pool (pair, pool));
-  return json_pack (
-    "{s:s, s:[o, o*]}", "pool", pool, "hosts",
-    pool_measure (pair, pool, me != -1 ? pair->nodes[me].name : host),
-    peer != NULL ? find_state (peer_list, pool, peer->name) : NULL);
+  if (row.is_of_cluster) {
+    row.hosts = pool_hosts_take (report_pool (pair, pool));
+    return row;
+  }
+  vector_add (
+    &row.hosts,
+    pool_measure_typed (pair, pool, me != -1 ? pair->nodes[me].name : host));
+  if (peer != NULL)
+    vector_add (&row.hosts, find_state (peer_list, pool, peer->name));
+  return row;
 }
 
-static json_t *
+static struct pool_rows
 describe_all (const struct volume_conf *pair, const char *peer_via)
 {
-  const char *words[] = { "pool", "list", "--json", NULL };
   const struct conf_node *peer = volume_other_node (pair);
-  json_auto_t *peer_list = peer != NULL && peer_via != NULL
-    ? remote_ask (peer_via, peer, words)
-    : NULL;
-  json_auto_t *pools = pool_list (pair);
-  json_t *list = json_array ();
+  AUTO (pool_rows, peer_list) = {};
+  AUTO (strings, pools) = pool_list_typed (pair);
+  struct pool_rows list = {};
 
-  list_foreach (pool, pools)
-    json_array_append_new (
-      list, describe (pair, json_string_value (pool), peer_list));
+  if (peer != NULL && peer_via != NULL)
+    remote_ask_typed (peer_via, peer, WORDS ("pool", "list", "--json"),
+                      AS (pool_rows, &peer_list));
+  vector_foreach (pool, pools)
+    vector_add (&list, describe (pair, *pool, peer_list));
   return list;
 }
 
 /* Returns what follows the folder of a pool on HOST, unless the pool works. */
 static const char *
-state_note (const json_t *host, char text[PATH_MAX])
+state_note (const struct pool_facts *host, char text[PATH_MAX])
 {
-  enum pool_state state = listed_pool (host).state;
+  enum pool_state state = items_pool_state (host);
 
-  if (listed_pool (host).is_known && !listed_pool (host).is_mounted)
+  if (host->is_known && !host->is_mounted)
     return " (not mounted)";
   return state == POOL_IS_UNKNOWN || state == POOL_IS_WORKING
     ? ""
@@ -80,20 +101,19 @@ state_note (const json_t *host, char text[PATH_MAX])
 }
 
 static void
-show_pools (const json_t *list)
+show_pools (struct pool_rows list)
 {
   g_autoptr (GPtrArray) table = table_new ("POOL,HOST,FREE,TOTAL,FOLDER");
 
-  list_foreach (pool, list) {
-    list_foreach (host, json_object_get (pool, "hosts"))
+  vector_foreach (pool, list)
+    vector_foreach (host, pool->hosts)
       table_add_row (
         table,
-        WORDS (format_get_text (pool, "pool"), format_get_text (host, "host"),
-               SIZE_IF_KNOWN (host, "free_bytes"),
-               SIZE_IF_KNOWN (host, "total_bytes"),
-               files_text ("%s%s", format_get_text (host, "folder"),
+        WORDS (pool->name, format_or_dash (host->host),
+               host->has_free ? SIZE_OF (host->free_bytes) : "-",
+               host->has_total ? SIZE_OF (host->total_bytes) : "-",
+               files_text ("%s%s", format_or_dash (host->folder),
                            state_note (host, (char[PATH_MAX]){ "" }))));
-  }
   table_print (stdout, table, "llrrl", 0);
 }
 
@@ -101,15 +121,17 @@ int
 run_pool_list (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  json_auto_t *list = NULL;
 
   if (pair == NULL)
     return EXIT_REFUSED;
   thin_status_renew ();
   if (line->peer_via != NULL)
     report_refresh ();
-  list = describe_all (pair, line->peer_via);
-  if (commands_needs_text (line, list))
+  AUTO (pool_rows, list) = describe_all (pair, line->peer_via);
+
+  if (is_given (line, OPTION_JSON))
+    terminal_show_json_typed (AS (pool_rows, &list));
+  else
     show_pools (list);
   return EXIT_OK;
 }

@@ -40,7 +40,7 @@ check_losses (const struct work *work)
 
   object_foreach (name, text, losses) {
     format_append (&names, "%s%s", names != NULL ? "," : "", name);
-    if (!list_has_text (work->progress.lose, name))
+    if (!lists_has_text (work->progress.lose, name))
       is_confirmed = fail_with (false, "%s: %s.", name,
                                 json_string_value (text));
   }
@@ -74,7 +74,7 @@ start_nodes (struct work *work)
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
   if (cluster_exists () && cluster_open (&cluster))
-    json_decref (sync_host (&cluster));
+    sync_host_typed (&cluster);
   volumes_free (&work->volumes);
   work->volumes = (struct volumes){ .count = 0 };
   if (pool_copies_list (work->pair, work->pool, work->mount, &work->volumes) &&
@@ -100,9 +100,10 @@ cancel (struct work *work)
 static bool
 is_current (const struct work *work, const struct volume *volume)
 {
-  json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
+                                                        volume->conf);
 
-  return node_state_of (status).is_in_sync &&
+  return status.state.is_in_sync &&
     !pool_health_is_down (volume->conf, work->pool, NULL);
 }
 
@@ -116,14 +117,13 @@ read_volume (struct work *work, const struct volume *volume)
   const struct conf_node *peer = volume_other_node (volume->conf);
   CLEANUP_FREE char *own = volume_control (name, volume->conf);
   CLEANUP_FREE char *keeper = find_node_on (name, volume->conf, peer);
-  json_auto_t *status = volume_ask_status (name, volume->conf);
+  AUTO (node_status, status) = volume_ask_status_typed (name, volume->conf);
   struct comparison result = { .is_complete = false };
 
   printf ("%s: reading and repairing the copy that stays on %s\n", name,
           peer->name);
   /* Until a client comes, the nodes may have no primary. */
-  if (!node_state_of (status).is_in_charge &&
-      !node_state_of (status).peer_is_in_charge)
+  if (!status.state.is_in_charge && !status.state.peer_is_in_charge)
     create_use_once (name);
   if (keeper != NULL)
     result = compare_copies (name, own, keeper);
@@ -135,7 +135,7 @@ read_volume (struct work *work, const struct volume *volume)
       "--from=HOST.  To give that content up instead, add --lose=%s",
       name, name, name);
   if (result.is_complete)
-    set_number (work->progress.unreadable, name, result.lost_bytes);
+    *lists_count (&work->progress.unreadable, name, 0) = result.lost_bytes;
   /* The old disk may have failed under this load. */
   return result.is_complete || !is_current (work, volume) ||
     fail_with (
@@ -158,7 +158,7 @@ read_copies (struct work *work)
 
     if (pool_copies_is_stored_in (work->mount, volume) &&
         volume_other_node (volume->conf) != NULL &&
-        !list_has_text (work->progress.lose, volume->name) &&
+        !lists_has_text (work->progress.lose, volume->name) &&
         is_current (work, volume))
       are_read = read_volume (work, volume);
   }
@@ -175,9 +175,11 @@ note_copies (struct work *work)
   object_foreach (name, one, copies) {
     struct pool_copy copy = pool_copies_parse (one);
 
-    if (copy.node != NULL && !list_has_text (progress->old_nodes, copy.node))
-      json_array_append_new (progress->old_nodes, json_string (copy.node));
-    json_object_set (progress->generations, name, copy.generation);
+    if (copy.node != NULL && !lists_has_text (progress->old_nodes, copy.node))
+      lists_add_text (&progress->old_nodes, "%s", copy.node);
+    if (copy.generation != NULL)
+      lists_set (&progress->generations, name,
+                 json_string_value (copy.generation));
   }
   return copies != NULL;
 }
@@ -223,11 +225,9 @@ static void
 renew_report (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  json_auto_t *errors = cluster_exists () && cluster_open (&cluster)
-    ? sync_host (&cluster)
-    : NULL;
 
-  if (errors != NULL)
+  if (cluster_exists () && cluster_open (&cluster) &&
+      sync_host_typed (&cluster))
     report_publish (&cluster);
 }
 
@@ -283,9 +283,9 @@ has_old_copy (const struct work *work, json_t *copies)
 {
   object_foreach (name, one, copies) {
     struct pool_copy copy = pool_copies_parse (one);
-    bool is_old = work->progress.has_begun
-      ? copy.node != NULL && list_has_text (work->progress.old_nodes, copy.node)
-      : !copy.is_blank;
+    bool is_old = work->progress.has_begun ? copy.node != NULL &&
+        lists_has_text (work->progress.old_nodes, copy.node)
+                                           : !copy.is_blank;
 
     if (is_old)
       return true;
@@ -296,10 +296,10 @@ has_old_copy (const struct work *work, json_t *copies)
 static int
 replace (struct work *work)
 {
-  json_auto_t *pools = json_pack ("[s]", work->pool);
+  struct strings pools = { &work->pool, 1 };
   struct pool_probe probe;
 
-  if (!pool_health_check (work->pair, pools, &probe))
+  if (!pool_health_check_typed (work->pair, pools, &probe))
     return EXIT_REFUSED;
   json_auto_t *copies = pool_copies_describe (work->pair, work->pool);
 
@@ -314,15 +314,16 @@ replace (struct work *work)
 static int
 replace_locked (const struct command_line *line, struct work *work)
 {
-  json_auto_t *lose = is_given (line, OPTION_LOSE)
-    ? list_split (line->options[OPTION_LOSE])
-    : json_array ();
+  AUTO (strings, lose) = is_given (line, OPTION_LOSE)
+    ? lists_split (line->options[OPTION_LOSE])
+    : (struct strings){};
 
   work->progress = pool_replacement_load (work->pool);
-  json_array_extend (work->progress.lose, lose);
+  vector_foreach (name, lose)
+    lists_add_text (&work->progress.lose, "%s", *name);
   int status = is_given (line, OPTION_STOP) ? cancel (work) : replace (work);
 
-  pool_replacement_free (&work->progress);
+  pool_replacement_clear (&work->progress);
   return status;
 }
 
@@ -331,11 +332,11 @@ run_pool_replace (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   struct work work = { .pair = pair, .pool = line->words[0] };
-  json_auto_t *pools = pool_list (pair);
+  AUTO (strings, pools) = pool_list_typed (pair);
 
   if (pair == NULL)
     return EXIT_REFUSED;
-  if (!list_has_text (pools, work.pool))
+  if (!lists_has_text (pools, work.pool))
     return fail_with (EXIT_REFUSED,
                       "pool %s: %s has no such pool.  See: duetctl pool list",
                       work.pool, pair->path);

@@ -20,19 +20,19 @@ enum { TAKEOVER_MS = 30000 };
 
 /* Does the key in etcd keep the node with STATUS from continuing alone? */
 static bool
-is_blocked (const json_t *status)
+is_blocked (const struct node_status *status)
 {
-  return format_has_reason (status, REASON_ETCD_PEER_AHEAD) ||
-    format_has_reason (status, REASON_ETCD_FORGOT) ||
-    format_has_reason (status, REASON_ETCD_BOTH_BEHIND) ||
-    format_has_reason (status, REASON_ETCD_FOREIGN_KEY) ||
-    format_has_reason (status, REASON_ETCD_UNKNOWN_GENERATION);
+  return status->reason == REASON_ETCD_PEER_AHEAD ||
+    status->reason == REASON_ETCD_FORGOT ||
+    status->reason == REASON_ETCD_BOTH_BEHIND ||
+    status->reason == REASON_ETCD_FOREIGN_KEY ||
+    status->reason == REASON_ETCD_UNKNOWN_GENERATION;
 }
 
 static bool
-is_available (const json_t *status)
+is_available (const struct node_status *status)
 {
-  struct node_state node = node_state_of (status);
+  struct node_state node = status->state;
 
   return node.is_ready || node.is_in_sync;
 }
@@ -110,16 +110,17 @@ static bool
 wait_available (const char *name, const struct volume_conf *conf)
 {
   CLEANUP_FREE char *control = volume_control (name, conf);
-  json_auto_t *status = AWAIT (.control = control, .is_over = await_usable,
-                               .limit_ms = TAKEOVER_MS);
-  bool available = is_available (status);
+  AUTO (node_status, status) = AWAIT_typed (.control = control,
+                                            .is_over = await_usable,
+                                            .limit_ms = TAKEOVER_MS);
+  bool available = is_available (&status);
 
   if (available)
     printf ("%s: this copy is current.\n", name);
   else
     complain ("%s: the node does not serve: %s.  See \"No whole copy\" in "
               "docs/recovery.md.",
-              name, format_get_text (status, "reason"));
+              name, format_or_dash (status.reason_text));
   return available;
 }
 
@@ -127,12 +128,12 @@ static bool
 recover_volume (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  json_auto_t *status = volume_ask_status (name, conf);
+  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
   bool done = conf != NULL;
 
   /* The peer may have returned while the user read the question. */
-  if (done && is_blocked (status))
-    done = (is_available (status) || reset_proxy (name, conf)) &&
+  if (done && is_blocked (&status))
+    done = (is_available (&status) || reset_proxy (name, conf)) &&
       reset_key (name, conf);
   return done && wait_available (name, conf);
 }
@@ -142,27 +143,28 @@ recover_volume (const char *name)
  */
 static bool
 select_volume (const char *name, const struct volume_conf *conf,
-               json_t *blocked)
+               struct strings *blocked)
 {
-  json_auto_t *status = volume_ask_status (name, conf);
-  bool good = is_blocked (status) || is_available (status);
+  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
+  bool good = is_blocked (&status) || is_available (&status);
 
-  if (is_blocked (status))
-    json_array_append_new (blocked, json_string (name));
+  if (is_blocked (&status))
+    lists_add_text (blocked, "%s", name);
   if (!good)
     complain ("%s: not changed: %s.  See: duetctl status %s", name,
-              status != NULL ? format_get_text (status, "reason")
-                             : "the node does not answer",
+              status.exists ? format_or_dash (status.reason_text)
+                            : "the node does not answer",
               name);
   return good;
 }
 
 static bool
-confirm (const struct command_line *line, const json_t *blocked)
+confirm (const struct command_line *line, struct strings blocked)
 {
-  printf ("These copies become current.  All newer writes are lost:\n");
-  format_names (stdout, blocked);
-  printf ("\n");
+  CLEANUP_FREE char *names = lists_join (blocked, ", ");
+
+  printf ("These copies become current.  All newer writes are lost:\n%s\n",
+          names);
   return is_given (line, OPTION_YES) ||
     terminal_confirm ("Is the other copy lost permanently?");
 }
@@ -171,7 +173,7 @@ int
 run_witness_recover (const struct command_line *line)
 {
   const char *only = line->volume;
-  json_auto_t *blocked = json_array ();
+  AUTO (strings, blocked) = {};
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   bool done = true;
 
@@ -187,14 +189,14 @@ run_witness_recover (const struct command_line *line)
 
     if (conf_find (conf, "etcd") != NULL && strcmp (one, PAIR_NAME) != 0 &&
         !conf_is_elsewhere (conf) && (only == NULL || strcmp (only, one) == 0))
-      done = select_volume (one, conf, blocked) && done;
+      done = select_volume (one, conf, &blocked) && done;
   }
-  if (json_array_size (blocked) == 0)
+  if (blocked.count == 0)
     printf ("The witness blocks no copy of this host.\n");
   else if (!confirm (line, blocked))
     done = false;
   else
-    list_foreach (name, blocked)
-      done = recover_volume (json_string_value (name)) && done;
+    vector_foreach (name, blocked)
+      done = recover_volume (*name) && done;
   return done ? EXIT_OK : EXIT_REFUSED;
 }

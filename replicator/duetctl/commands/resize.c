@@ -8,23 +8,24 @@
 
 enum { RESIZE_POLL_MS = 100 };
 
-/* Returns the node's status when the resize has ended, or NULL. */
-static json_t *
+/* Returns the node's status when the resize has ended. */
+static struct node_status
 wait_for_end (const char *path, int *status)
 {
   for (;;) {
     run_sleep_ms (RESIZE_POLL_MS);
 
-    json_auto_t *node = ask_for_status (path, status);
-    if (!node_state_of (node).is_resizing)
-      return json_incref (node);
+    struct node_status node = ask_for_status_typed (path, status);
+    if (!node.state.is_resizing)
+      return node;
+    node_status_clear (&node);
   }
 }
 
 static void
-show_next_steps (const json_t *node, const json_t *resize)
+show_next_steps (const struct node_status *node)
 {
-  bool alone = node_state_of (node).state == STATE_SOLO;
+  bool alone = node->state.state == STATE_SOLO;
 
   printf (
     "the volume has %s now, %s; it had %s\n%s"
@@ -32,8 +33,8 @@ show_next_steps (const json_t *node, const json_t *resize)
     "keep the old size: docs/nbd-clients.md says how to change that.\n"
     "Then enlarge what is on the volume: partitions, LVM, resize2fs,\n"
     "xfs_growfs.\n",
-    SIZE_AT (resize, "to_bytes"), alone ? "on this node" : "on both nodes",
-    SIZE_AT (resize, "from_bytes"),
+    SIZE_OF (node->resize.to_bytes), alone ? "on this node" : "on both nodes",
+    SIZE_OF (node->resize.from_bytes),
     alone ? "If there is a second node, its copy grows when it connects.\n"
           : "");
 }
@@ -48,25 +49,25 @@ run_resize (const struct command_line *line)
   if (values_size (size, &bytes) != NULL || bytes == 0)
     return fail_with (
       EXIT_USAGE, "resize %s: this is not a size, such as 512G or 1T.", size);
-  status = ask_to (
-    line->socket,
-    json_pack ("{s:s, s:I}", "command", "resize", "size", (json_int_t) bytes));
-
-  json_auto_t *node = status == EXIT_OK ? wait_for_end (line->socket, &status)
-                                        : NULL;
-  const json_t *resize = json_object_get (node, "resize");
-  const char *ended = node_details_of (node).resize_failure;
-
-  if (node == NULL)
+  status = ask_to_typed (line->socket, REQUEST ("resize", .size = bytes));
+  if (status != EXIT_OK)
     return status;
-  if (!node_details_of (node).has_resize) {
+
+  AUTO (node_status, node) = wait_for_end (line->socket, &status);
+  const char *ended = node.resize.failure;
+
+  if (!node.exists)
+    return status;
+  if (!node.resize.exists) {
     complain ("the node was restarted during the resize: duetctl status "
               "shows the size.");
     return EXIT_REFUSED;
   }
   if (ended != NULL)
     complain ("the resize has failed: %s.", ended);
-  if (commands_needs_text (line, resize) && ended == NULL)
-    show_next_steps (node, resize);
+  if (is_given (line, OPTION_JSON))
+    terminal_show_json_typed (AS (node_resize, &node.resize));
+  else if (ended == NULL)
+    show_next_steps (&node);
   return ended == NULL ? EXIT_OK : EXIT_REFUSED;
 }

@@ -3,6 +3,8 @@
  * set.c: "duetctl set" shows the settings, or applies one changed line of
  * pair.conf or of a VOLUME.conf.
  */
+#include <glib.h>
+
 #include "conf/inherit.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/cluster/etcd-move.h"
@@ -37,7 +39,8 @@ check_setting (const char *volume, const char *setting)
   struct conf_line line = { .key = key };
   char meant[OPTION_ERROR];
 
-  if (strchr (setting, '=') == NULL || strpbrk (setting, "\r\n") != NULL)
+  if (strchr (setting, '=') == NULL || strpbrk (setting, "\r\n") != NULL ||
+      !g_utf8_validate (setting, -1, NULL))
     return fail_with (false,
                       "set: give one setting as KEY=VALUE, such as "
                       "write-back=yes.");
@@ -66,9 +69,9 @@ check_setting (const char *volume, const char *setting)
 static bool
 may_replace_task (const struct apply *apply, const char *volume)
 {
-  const char *earlier = apply_parse_task (apply->task).volume;
+  const char *earlier = apply->task.volume;
 
-  return apply->task == NULL ||
+  return !apply->task.exists ||
     (earlier != NULL && volume != NULL && strcmp (earlier, volume) == 0) ||
     fail_with (false,
                "an earlier command is not complete.  Run duetctl finish "
@@ -90,7 +93,7 @@ load (struct change *change)
   }
   else {
     CLEANUP_FREE char *text = edit_setting (
-      apply->pair, text_at (apply->files, apply->pair->path), line->setting);
+      apply->pair, lists_get (apply->files, apply->pair->path), line->setting);
 
     if (!apply_use_pair (apply, text))
       return EXIT_REFUSED;

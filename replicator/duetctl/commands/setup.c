@@ -29,8 +29,8 @@ read_pair (struct setup *setup)
   char host[CONF_HOST], why[CONF_ERROR];
 
   conf_free (setup->pair);
-  json_decref (setup->text);
-  setup->text = conf_files_text (setup->path);
+  free (setup->text);
+  setup->text = conf_files_text_typed (setup->path);
   setup->pair = NULL;
   if (!files_exists (setup->path))
     return true;
@@ -53,13 +53,13 @@ load (struct change *change)
 
   if (!read_pair (setup))
     return EXIT_REFUSED;
-  if (json_array_size (setup->destinations) >= HOSTS_MAX)
+  if (setup->destinations.count >= HOSTS_MAX)
     return fail_with (EXIT_REFUSED, "a cluster has at most %d hosts.",
                       HOSTS_MAX);
-  list_foreach (one, setup->destinations)
-    change_add (change, ROLE_HOST,
-                (struct remote_target){
-                  .via = setup->via, .destination = json_string_value (one) });
+  vector_foreach (one, setup->destinations)
+    change_add (
+      change, ROLE_HOST,
+      (struct remote_target){ .via = setup->via, .destination = *one });
   setup->host_count = change->facts.count;
   if (!prepare_survey (setup))
     return EXIT_REFUSED;
@@ -113,17 +113,17 @@ choose_addresses (struct setup *setup)
   setup->sets_nodes = setup->network[0] != '\0';
   for (size_t i = 0; i < setup->host_count && !setup->sets_nodes; i++) {
     const char *listed = addresses_of (setup->pair, &setup->hosts[i]);
-    json_auto_t *addresses = listed != NULL ? list_split (listed) : NULL;
+    AUTO (strings, addresses) = listed != NULL ? lists_split (listed)
+                                               : (struct strings){};
     const char *lacking = NULL;
     size_t count = 0;
 
-    list_foreach (one, addresses)
-      if (lacks_address (&setup->change.facts.machines[i],
-                         json_string_value (one))) {
-        lacking = json_string_value (one);
+    vector_foreach (one, addresses)
+      if (lacks_address (&setup->change.facts.machines[i], *one)) {
+        lacking = *one;
         count++;
       }
-    setup->sets_nodes = count == json_array_size (addresses);
+    setup->sets_nodes = count == addresses.count;
     if (lacking != NULL && !setup->sets_nodes)
       return fail_with (false,
                         "%s does not have the address %s.  Configure its "
@@ -145,14 +145,14 @@ load_apply (struct setup *setup)
   if (!apply_load (apply, setup->via))
     return false;
   text = pair_text_edit (setup, apply->pair,
-                         text_at (apply->files, apply->pair->path));
+                         lists_get (apply->files, apply->pair->path));
   return apply_use_pair (apply, text);
 }
 
 static bool
 has_lost_witness (const struct setup *setup)
 {
-  json_auto_t *problem = survey_etcd_problem (setup->pair);
+  CLEANUP_FREE char *problem = survey_etcd_problem (setup->pair);
 
   return problem != NULL;
 }
@@ -165,8 +165,7 @@ static int
 check_new_text (struct setup *setup)
 {
   struct change *change = &setup->change;
-  CLEANUP_FREE char *text = pair_text_edit (setup, setup->pair,
-                                            json_string_value (setup->text));
+  CLEANUP_FREE char *text = pair_text_edit (setup, setup->pair, setup->text);
 
   if (setup->mode == SETUP_PLAN_CLUSTER)
     format_append (&text, CLUSTER_LINE);
@@ -210,22 +209,21 @@ check_new_cluster (const struct setup *setup)
 
 /* Confirms the resync of the volumes that the other host does not have. */
 static void
-confirm_missing_copies (const struct setup *setup)
+confirm_missing_copies (struct setup *setup)
 {
   const struct machine *self = &setup->change.facts.machines[0];
   const struct machine *other = &setup->change.facts.machines[1];
 
   for (size_t i = 0; i < self->copy_count; i++)
     if (decide_find_copy (other, 0, self->copies[i].name) == NULL)
-      json_object_set_new (setup->confirmed, self->copies[i].name,
-                           json_true ());
+      flags_put (&setup->confirmed, self->copies[i].name, true);
 }
 
 /* Only a host with this duet can tell which of its volumes have lost their
  * data.  Such a volume waits for the next run, whose plan names it.
  */
 static void
-show_volumes (const struct setup *setup)
+show_volumes (struct setup *setup)
 {
   const struct machine *self = &setup->change.facts.machines[0];
   const struct machine *other = &setup->change.facts.machines[1];
@@ -234,12 +232,11 @@ show_volumes (const struct setup *setup)
   if (self->copy_count > 0 && other->copy_count > 0 &&
       !pair_text_is_new (setup->pair) && !setup->apply.hosts[1].is_bare) {
     plan_show (&setup->apply);
-    json_object_update_new (setup->confirmed,
-                            plan_single_copies (&setup->apply));
+    plan_add_single_copies (&setup->apply, &setup->confirmed);
     return;
   }
   confirm_missing_copies (setup);
-  count = json_object_size (setup->confirmed);
+  count = setup->confirmed.count;
   if (count > 0)
     printf ("  copy data and snapshots from %s to %s: %zu volume%s.  Newer "
             "writes on a lost copy are lost\n",
@@ -251,7 +248,7 @@ show_volumes (const struct setup *setup)
 
 /* Returns false after printing an error. */
 static bool
-show_plan (const struct setup *setup)
+show_plan (struct setup *setup)
 {
   CLEANUP_FREE char *spaces = NULL;
 
@@ -345,7 +342,8 @@ trust (struct change *change, size_t machine)
   if (!is_given (setup->apply.line, OPTION_PEER_VIA))
     return EXIT_REFUSED;
   complain ("commands for both hosts will need the option --peer-via.");
-  setup->drops_via = json_object_del (setup->settings, "peer-via") == 0;
+  setup->drops_via = lists_get (setup->settings, "peer-via") != NULL;
+  lists_set (&setup->settings, "peer-via", NULL);
   return EXIT_OK;
 }
 
@@ -353,15 +351,15 @@ trust (struct change *change, size_t machine)
 static int
 drop_old_witnesses (const struct setup *setup)
 {
-  json_auto_t *paths = files_glob (
+  AUTO (strings, paths) = files_glob_typed (
     files_text ("%s/witness-*.pem", conf_folder ()));
   CLEANUP_FREE char *known = NULL;
 
-  list_foreach (path, paths)
-    format_append (&known, "%s\n", json_string_value (path));
+  vector_foreach (path, paths)
+    format_append (&known, "%s\n", *path);
   for (size_t i = 1; i < setup->host_count; i++) {
-    json_auto_t *output = facts_run_script (&setup->change, i,
-                                            WORDS ("drop_witnesses"), known);
+    CLEANUP_FREE char *output = facts_run_script (
+      &setup->change, i, WORDS ("drop_witnesses"), known);
 
     if (output == NULL)
       return EXIT_REFUSED;
@@ -379,7 +377,8 @@ work (struct change *change, size_t machine)
   printf ("Storing the settings and keys on both hosts\n");
   if (!load_apply (setup))
     return EXIT_REFUSED;
-  json_object_update (setup->apply.confirmed, setup->confirmed);
+  vector_foreach (one, setup->confirmed)
+    flags_put (&setup->apply.confirmed, one->key, true);
   setup->is_prepared = true;
   status = apply_execute (&setup->apply);
   return status == EXIT_OK ? drop_old_witnesses (setup) : status;
@@ -490,11 +489,11 @@ void
 setup_clear (struct setup *setup)
 {
   prepare_free_hosts (setup);
-  json_decref (setup->destinations);
+  strings_clear (&setup->destinations);
   conf_free (setup->pair);
-  json_decref (setup->text);
-  json_decref (setup->settings);
-  json_decref (setup->confirmed);
+  free (setup->text);
+  pairs_clear (&setup->settings);
+  flags_clear (&setup->confirmed);
   free (setup->path);
 }
 
@@ -514,22 +513,20 @@ setup_run (const struct command_line *line, enum setup_mode mode)
                 .only_checks = is_given (line, OPTION_ATTEMPT) },
     .apply.change = &setup.change,
     .mode = mode,
-    .destinations = list_split (line->words[0]),
+    .destinations = lists_split (line->words[0]),
     .via = choose_via (line),
     .network = value_of (line, OPTION_NETWORK),
     .durability = value_of (line, OPTION_DURABILITY),
     .pool = line->options[OPTION_FROM],
     .witness = line->options[OPTION_WITNESS],
     .path = conf_path (PAIR_NAME),
-    .settings = json_object (),
-    .confirmed = json_object (),
   };
   int status;
 
   if (mode == SETUP_PLAN_CLUSTER) {
     setup.change.only_checks = true;
     setup.change.request.is_cluster = true;
-    setup.change.request.joining = json_array_size (setup.destinations);
+    setup.change.request.joining = setup.destinations.count;
   }
   /* In a log too, the plan must come before the errors of its steps. */
   setlinebuf (stdout);

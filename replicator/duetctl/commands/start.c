@@ -224,7 +224,7 @@ check_volume (const char *volume)
   good = show_command (conf, volume, true) && good;
   good = good && (!is_node || check_key_files (conf));
   good = good && conf_files_check_places (conf) &&
-    conf_access_check (conf, NULL);
+    conf_access_check (conf, (struct flags){});
   if (good && exposure_of_conf (conf))
     printf ("warning: the NBD port needs no key, so " EXPOSURE_RISK
             ":\n  set nbd-tls-psk= in %s, see duet-start(1)\n",

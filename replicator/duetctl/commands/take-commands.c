@@ -84,19 +84,23 @@ refresh (const struct takeover_request *request, const char *list)
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   char host[CONF_HOST];
   int me = pair != NULL ? conf_this_node (pair, host) : -1, status = EXIT_OK;
-  json_auto_t *volumes = NULL, *deleted = task_list (TASK_DELETE);
-  json_auto_t *names = list != NULL ? list_split (list) : json_array ();
+  AUTO (pairs, volumes) = {};
+  AUTO (strings, deleted) = task_list_typed (TASK_DELETE);
+  AUTO (strings, names) = list != NULL ? lists_split (list)
+                                       : (struct strings){};
 
   if (me == -1 || request->records == NULL)
     return fail_with (EXIT_USAGE,
                       "--refresh needs --records, and this host in pair.conf.");
-  if (!request->no_quorum)
-    volumes = records_read (request->records, pair->nodes[me].name);
-  json_array_extend (names, deleted);
-  list_foreach (name, names)
-    json_object_set (volumes, json_string_value (name), name);
-  object_foreach (volume, record, volumes)
-    if (takeover_refresh (request, pair, volume) != EXIT_OK)
+  if (request->no_quorum ||
+      !records_read (request->records, pair->nodes[me].name, &volumes))
+    return EXIT_OK;
+  vector_foreach (name, names)
+    lists_set (&volumes, *name, "");
+  vector_foreach (name, deleted)
+    lists_set (&volumes, *name, "");
+  vector_foreach (volume, volumes)
+    if (takeover_refresh (request, pair, volume->key) != EXIT_OK)
       status = EXIT_REFUSED;
   return status;
 }
@@ -123,7 +127,7 @@ run_takeover (const struct command_line *line)
     .if_unused = is_given (line, OPTION_IF_UNUSED),
     .dry_run = is_given (line, OPTION_DRY_RUN),
   };
-  json_auto_t *result = NULL;
+  AUTO (takeover_result, result) = {};
 
   if (other == -1 || need == -1)
     return EXIT_USAGE;
@@ -133,7 +137,7 @@ run_takeover (const struct command_line *line)
   status = (cluster_exists () ? use_volume : takeover_run) (
     &request, line->words[0],
     request.dry_run || is_given (line, OPTION_JSON) ? &result : NULL);
-  if (result != NULL)
-    terminal_show_json (result);
+  if (result.exists)
+    terminal_show_json_typed (AS (takeover_result, &result));
   return status;
 }

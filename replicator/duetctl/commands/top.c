@@ -15,16 +15,17 @@ enum { GUESTS_MS = 30000 }; /* Proxmox VE's files are slow to read */
 
 struct top {
   struct load_hosts hosts;
-  json_t *users, *names; /* from guests_read and guests_read_names */
+  struct guest_disks users;
+  struct pairs names; /* of the guests */
   uint64_t guests_ms;
 };
 
 static void
 add_guests (struct top *top, GArray *volumes)
 {
-  if (top->users == NULL || clock_ms () >= top->guests_ms + GUESTS_MS) {
-    json_decref (top->users);
-    json_decref (top->names);
+  if (top->guests_ms == 0 || clock_ms () >= top->guests_ms + GUESTS_MS) {
+    guest_disks_clear (&top->users);
+    pairs_clear (&top->names);
     top->users = guests_read ();
     top->names = guests_read_names ();
     top->guests_ms = clock_ms ();
@@ -32,7 +33,7 @@ add_guests (struct top *top, GArray *volumes)
   load_foreach (load_volume, volume, volumes) {
     volume->guest_id = guests_user_of (top->users, volume->name);
     volume->guest_name = g_intern_string (
-      string_at (top->names, files_text ("%u", volume->guest_id)));
+      lists_get (top->names, files_text ("%u", volume->guest_id)));
   }
 }
 
@@ -138,7 +139,7 @@ run_top (const struct command_line *line)
       load_show (&load, 0, 0);
   }
   load_hosts_close (&top.hosts);
-  json_decref (top.users);
-  json_decref (top.names);
+  guest_disks_clear (&top.users);
+  pairs_clear (&top.names);
   return EXIT_OK;
 }

@@ -38,15 +38,16 @@ restart_unit (const char *volume, const char *note)
 static int
 wait_insync (const char *path, const char *volume)
 {
-  json_auto_t *node = AWAIT (.control = path, .is_over = await_in_sync,
-                             .limit_ms = START_MS,
-                             .has_progress = await_resync_runs);
+  AUTO (node_status, node) = AWAIT_typed (.control = path,
+                                          .is_over = await_in_sync,
+                                          .limit_ms = START_MS,
+                                          .has_progress = await_resync_runs);
 
-  if (!node_state_of (node).is_in_sync)
+  if (!node.state.is_in_sync)
     return fail_with (EXIT_TIMEOUT, "%s: restarted, but not in sync: %s: %s.",
-                      volume, format_get_text (node, "state"),
-                      format_get_text (node, "reason"));
-  printf ("%s: runs %s, in sync\n", volume, format_get_text (node, "version"));
+                      volume, format_or_dash (node.state_name),
+                      format_or_dash (node.reason_text));
+  printf ("%s: runs %s, in sync\n", volume, format_or_dash (node.version));
   return EXIT_OK;
 }
 
@@ -61,13 +62,13 @@ is_out_of_service (const struct node_state *node)
 /* Only "duetctl restart" touches a node that is out of service. */
 static bool
 may_restart (const char *volume, const struct volume_conf *conf,
-             const json_t *status, bool always)
+             const struct node_status *status, bool always)
 {
-  struct node_state node = node_state_of (status);
+  struct node_state node = status->state;
   struct gate_question question = gate_facts_of_node (GATE_RESTART, &node);
-  json_auto_t *record = report_newest_record ();
+  AUTO (cluster_record, record) = report_newest_record_typed ();
 
-  gate_facts_add_jobs (&question, conf, record);
+  gate_facts_add_jobs_typed (&question, conf, &record);
   question.is_broken = always && is_out_of_service (&node);
   /* A resync needs a new generation, and no node serves until etcd has it. */
   question.lacks_etcd &= node.resyncs_after_restart;
@@ -80,8 +81,8 @@ may_restart (const char *volume, const struct volume_conf *conf,
       false,
       "%s: not restarted, because the pair is not in sync: %s: %s.\n"
       "When it is (duetctl wait insync), run this command again.",
-      volume, format_get_text (status, "state"),
-      format_get_text (status, "reason"));
+      volume, format_or_dash (status->state_name),
+      format_or_dash (status->reason_text));
   if (answer == GATE_NO_ETCD)
     return fail_with (false,
                       "%s: not restarted, because the volume would stop until "
@@ -102,8 +103,7 @@ restart_member (const char *path, const char *volume,
   int status = EXIT_OK;
 
   if (node->state == STATE_PRIMARY)
-    status = ask_to (
-      path, json_pack ("{s:s, s:s}", "command", "switchover", "to", "peer"));
+    status = ask_to_typed (path, REQUEST ("switchover", .to = "peer"));
   if (status != EXIT_OK)
     return status;
   printf ("%s: the peer serves; restarting this node\n", volume);
@@ -125,11 +125,10 @@ upgrade_node (const char *path, const char *volume, bool always,
               struct restarts *restarts)
 {
   int status;
-  json_auto_t *node = ask_for_status (path, &status);
+  AUTO (node_status, node) = ask_for_status_typed (path, &status);
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
-  struct node_state state = node_state_of (node);
 
-  if (node == NULL)
+  if (!node.exists)
     return status;
   if (conf == NULL)
     return fail_with (EXIT_REFUSED,
@@ -141,17 +140,17 @@ upgrade_node (const char *path, const char *volume, bool always,
                       "pool.  Before you mount the pool, see "
                       "\"Volumes on the system disk\" in docs/pools.md.",
                       volume);
-  if (!always && node_details_of (node).runs_installed_version)
+  if (!always && !node.is_replaced)
     printf ("%s: runs the installed version, %s\n", volume,
-            format_get_text (node, "version"));
+            format_or_dash (node.version));
   else if (!units_may_stop_node (volume) ||
-           !may_restart (volume, conf, node, always))
+           !may_restart (volume, conf, &node, always))
     status = EXIT_REFUSED;
-  else if (state.is_in_sync) {
+  else if (node.state.is_in_sync) {
     struct notice notice = { JOB_RESTART, volume, notice_via (conf) };
 
     notice_begin (&notice);
-    status = restart_member (path, volume, &state);
+    status = restart_member (path, volume, &node.state);
     notice_end (&notice, status == EXIT_OK);
     restarts->is_done = status == EXIT_OK;
   }
@@ -160,8 +159,10 @@ upgrade_node (const char *path, const char *volume, bool always,
             volume);
   else
     status = EXIT_REFUSED;
-  json_auto_t *after = status != EXIT_OK ? ask_status_quietly (path) : NULL;
-  restarts->has_lost_node = status != EXIT_OK && after == NULL;
+  AUTO (node_status, after) = status != EXIT_OK
+    ? ask_status_quietly_typed (path)
+    : node_status_none ();
+  restarts->has_lost_node = status != EXIT_OK && !after.exists;
   return status;
 }
 

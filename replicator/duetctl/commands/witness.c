@@ -90,8 +90,10 @@ preview_rest (struct apply *apply)
   const struct facts *facts = &apply->change->facts;
   struct command_line agreed = { .options[OPTION_YES] = "" };
   int status = apply_check (apply);
-  json_auto_t *single = plan_single_copies (apply);
-  bool asks = json_object_size (single) > 0;
+  AUTO (flags, single) = {};
+
+  plan_add_single_copies (apply, &single);
+  bool asks = single.count > 0;
 
   for (size_t i = 1; i < facts->count; i++)
     asks |= facts->machines[i].conf != facts->machines[0].conf;

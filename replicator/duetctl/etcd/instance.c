@@ -44,7 +44,7 @@ bool
 instance_read (const char *path, struct instance *instance)
 {
   const char *name = path != NULL ? strrchr (path, '/') : NULL;
-  json_auto_t *text = NULL;
+  CLEANUP_FREE char *text = NULL;
 
   if (name == NULL ||
       strncmp (name, "/" INSTANCE_PREFIX, sizeof INSTANCE_PREFIX) != 0 ||
@@ -52,11 +52,12 @@ instance_read (const char *path, struct instance *instance)
     return false;
   snprintf (instance->id, INSTANCE_ID, "%.8s", name + sizeof INSTANCE_PREFIX);
   strcpy (instance->path, instance_path (instance->id));
-  text = strcmp (path, instance->path) == 0 ? conf_files_text (path) : NULL;
+  text = strcmp (path, instance->path) == 0 ? conf_files_text_typed (path)
+                                            : NULL;
   if (text == NULL)
     return false;
-  copy_line (json_string_value (text), "ssh=", instance->destination);
-  copy_line (json_string_value (text), "etcd=", instance->url);
+  copy_line (text, "ssh=", instance->destination);
+  copy_line (text, "etcd=", instance->url);
   return instance->destination[0] != '\0';
 }
 
@@ -80,9 +81,9 @@ instance_remove_member (const char *id)
     return fail_with (false, "%s: %s", instance_path (id), strerror (EINVAL));
   if (!has_member_here (id))
     return true;
-  json_auto_t *output = remote_script (&(struct remote_target){ .via = NULL },
-                                       script, WORDS ("remove", id),
-                                       COMMAND_MS);
+  CLEANUP_FREE char *output = remote_script_typed (
+    &(struct remote_target){ .via = NULL }, script, WORDS ("remove", id),
+    COMMAND_MS);
 
   return output != NULL;
 }
@@ -104,9 +105,9 @@ instance_delete_file (const char *id)
 /* -------------------------------------------------------------------- ssh */
 
 /* Runs instance.sh.  ADDRESS is NULL, except for an installation.  Returns the
- * output, or NULL.
+ * output, which the caller frees, or NULL.
  */
-static json_t *
+static char *
 run_script (const struct instance *instance, const char *action,
             const char *address)
 {
@@ -114,8 +115,8 @@ run_script (const struct instance *instance, const char *action,
   struct remote_target machine = { .via = "ssh",
                                    .destination = instance->destination };
 
-  return remote_script (&machine, script, words,
-                        address != NULL ? INSTALL_MS : COMMAND_MS);
+  return remote_script_typed (&machine, script, words,
+                              address != NULL ? INSTALL_MS : COMMAND_MS);
 }
 
 bool
@@ -141,13 +142,13 @@ static void
 append_urls (char **text, const char *start, const struct conf_node *node,
              unsigned port)
 {
-  json_auto_t *addresses = list_split (node->address);
+  AUTO (strings, addresses) = lists_split (node->address);
   char host[URI_HOST];
 
-  list_foreach (address, addresses)
-    if (address_i < 2)
+  vector_foreach (address, addresses)
+    if (address - addresses.at < 2)
       format_append (text, ",%shttps://%s:%u", start,
-                     uri_format_host (json_string_value (address), host), port);
+                     uri_format_host (*address, host), port);
 }
 
 /* ACTION is "join" for the first members, and "add" for later ones. */
@@ -162,7 +163,7 @@ start_member (const struct remote_target *target, const struct conf_node *node,
   CLEANUP_FREE char *text = format_text ("credentials=%.*s\n%s",
                                          (int) strcspn (credentials, "\n"),
                                          credentials, script);
-  json_auto_t *output = remote_script (
+  CLEANUP_FREE char *output = remote_script_typed (
     target, text, WORDS (action, id, node->name, urls, peer_urls, members),
     COMMAND_MS);
 
@@ -182,19 +183,18 @@ instance_create_members (struct instance *instance,
 
     printf ("Installing etcd on %s\n", node->name);
     waiting_set_step ("installing etcd on %s", node->name);
-    json_auto_t *port = remote_script (
+    CLEANUP_FREE char *port = remote_script_typed (
       &targets[i], script, WORDS ("prepare", instance->id), INSTALL_MS);
 
     if (port == NULL)
       return NULL;
-    ports[i] = (unsigned) strtoul (json_string_value (port), NULL, 10);
+    ports[i] = (unsigned) strtoul (port, NULL, 10);
     format_append (&addresses, ",%s", node->address);
     append_urls (&urls, "", node, ports[i]);
     append_urls (&members, files_text ("%s=", node->name), node, ports[i] + 1);
   }
-  json_auto_t *output = remote_script (
+  CLEANUP_FREE char *keys = remote_script_typed (
     targets, script, WORDS ("certify", instance->id, addresses), COMMAND_MS);
-  const char *keys = json_string_value (output);
 
   if (keys == NULL || urls == NULL)
     return NULL;
@@ -212,12 +212,12 @@ instance_create_witness (struct instance *instance, const char *address)
 {
   printf ("install etcd on %s as duet-witness-%s.service\n",
           instance->destination, instance->id);
-  json_auto_t *output = run_script (instance, "install", address);
+  CLEANUP_FREE char *output = run_script (instance, "install", address);
 
   if (output != NULL)
-    copy_line (json_string_value (output), "etcd=", instance->url);
+    copy_line (output, "etcd=", instance->url);
   if (instance->url[0] != '\0')
-    return format_text ("%s", json_string_value (output));
+    return format_text ("%s", output);
   return fail_with (NULL,
                     "the witness was not installed on %s.  Fix the error "
                     "above, and check that \"ssh %s\" logs in as root.",
@@ -227,7 +227,7 @@ instance_create_witness (struct instance *instance, const char *address)
 void
 instance_remove_witness (const struct instance *instance)
 {
-  json_auto_t *output = run_script (instance, "remove", NULL);
+  CLEANUP_FREE char *output = run_script (instance, "remove", NULL);
   const char *id = instance->id;
 
   if (output != NULL)
@@ -244,7 +244,7 @@ instance_remove_witness (const struct instance *instance)
 bool
 instance_start (const struct instance *instance, bool *runs)
 {
-  json_auto_t *output = run_script (instance, "start", NULL);
+  CLEANUP_FREE char *output = run_script (instance, "start", NULL);
 
   if (output == NULL) {
     complain ("the witness on %s cannot be started.  Fix the error above, or "
@@ -252,7 +252,7 @@ instance_start (const struct instance *instance, bool *runs)
               instance->destination);
     return false;
   }
-  *runs = strstr (json_string_value (output), "running\n") != NULL;
+  *runs = strstr (output, "running\n") != NULL;
   return true;
 }
 
@@ -263,11 +263,12 @@ instance_get_urls (const struct volume_conf *pair)
 {
   const char *ca = conf_value (pair, "etcd-ca");
   const char *urls = conf_value (pair, "etcd");
-  json_auto_t *file = ca != NULL ? conf_files_text (instance_urls_path (ca))
-                                 : NULL;
+  CLEANUP_FREE char *file = ca != NULL
+    ? conf_files_text_typed (instance_urls_path (ca))
+    : NULL;
 
   if (file != NULL)
-    urls = json_string_value (file);
+    urls = file;
   if (urls == NULL)
     urls = "";
   return format_text ("%.*s", (int) strcspn (urls, "\n"), urls);
@@ -276,12 +277,13 @@ instance_get_urls (const struct volume_conf *pair)
 bool
 instance_has_same_urls (const char *a, const char *b)
 {
-  json_auto_t *first = list_split (a), *second = list_split (b);
+  AUTO (strings, first) = lists_split (a);
+  AUTO (strings, second) = lists_split (b);
 
-  list_foreach (url, first)
-    if (!list_has_text (second, json_string_value (url)))
+  vector_foreach (url, first)
+    if (!lists_has_text (second, *url))
       return false;
-  return json_array_size (first) == json_array_size (second);
+  return first.count == second.count;
 }
 
 bool
@@ -297,18 +299,14 @@ instance_store_urls (const struct volume_conf *pair, const char *urls)
 char *
 instance_select_urls (const char *urls, const struct conf_node *node)
 {
-  json_auto_t *all = list_split (urls != NULL ? urls : "");
-  json_auto_t *addresses = list_split (node->address);
+  AUTO (strings, all) = lists_split (urls != NULL ? urls : "");
+  AUTO (strings, addresses) = lists_split (node->address);
   char host[URI_HOST], *text = NULL;
 
-  list_foreach (url, all)
-    list_foreach (address, addresses)
-      if (strstr (
-            json_string_value (url),
-            files_text ("/%s:",
-                        uri_format_host (json_string_value (address), host))))
-        format_append (&text, text != NULL ? ",%s" : "%s",
-                       json_string_value (url));
+  vector_foreach (url, all)
+    vector_foreach (address, addresses)
+      if (strstr (*url, files_text ("/%s:", uri_format_host (*address, host))))
+        format_append (&text, text != NULL ? ",%s" : "%s", *url);
   return text;
 }
 
@@ -331,20 +329,21 @@ bool
 instance_prepare_host (const struct instance *instance,
                        const struct remote_target *host)
 {
-  json_auto_t *output = remote_script (
+  CLEANUP_FREE char *output = remote_script_typed (
     host, script, WORDS ("prepare", instance->id), INSTALL_MS);
 
   return output != NULL;
 }
 
-json_t *
+char *
 instance_certify (const struct instance *instance,
                   const struct remote_target *host, const char *addresses)
 {
-  json_auto_t *output = remote_script (
+  CLEANUP_FREE char *output = remote_script_typed (
     host, script, WORDS ("extend", instance->id, addresses), COMMAND_MS);
 
-  return json_string_length (output) > 0 ? json_incref (output) : NULL;
+  return output != NULL && output[0] != '\0' ? format_text ("%s", output)
+                                             : NULL;
 }
 
 /* The member keeps its port if it can, so that no node needs a new URL. */
@@ -354,14 +353,13 @@ instance_clear_host (const struct instance *instance,
                      const struct conf_node *node)
 {
   CLEANUP_FREE char *first = instance_select_urls (instance->url, node);
-  json_auto_t *port = remote_script (
+  CLEANUP_FREE char *port = remote_script_typed (
     host, script,
     WORDS ("clear", instance->id,
            first != NULL ? strrchr (first, ':') + 1 : NULL),
     COMMAND_MS);
 
-  return port != NULL ? (unsigned) strtoul (json_string_value (port), NULL, 10)
-                      : 0;
+  return port != NULL ? (unsigned) strtoul (port, NULL, 10) : 0;
 }
 
 bool

@@ -87,11 +87,11 @@ bool instance_is_here (const struct instance *instance);
 bool instance_prepare_host (const struct instance *instance,
                             const struct remote_target *host);
 /* Lets the member on HOST sign the credentials for a member at ADDRESSES.
- * Returns NULL if it cannot.
+ * Returns NULL if it cannot.  The caller frees the result.
  */
-json_t *instance_certify (const struct instance *instance,
-                          const struct remote_target *host,
-                          const char *addresses);
+char *instance_certify (const struct instance *instance,
+                        const struct remote_target *host,
+                        const char *addresses);
 /* Deletes the files of a former member on HOST, which is NODE.  Returns the
  * first of two free ports for the next member, or 0 after an error.
  */

@@ -6,17 +6,25 @@
 
 #define APPLIED files_text ("%s/" PAIR_NAME ".applied", conf_folder ())
 
+#define SELF pair
+static SCHEMA_STRUCT (pair, TUPLE, FIELD (key, NULL),
+                      FIELD_CONTENT (value, NULL, .keeps_null = true));
+#undef SELF
+const struct schema applied_files_schema = { .kind = SCHEMA_MAP,
+                                             .size = sizeof (struct pairs),
+                                             .item = &pair_schema };
+
 /* -------------------------------------------------------------------- merge */
 
-static json_t *
+static struct strings
 split_lines (const char *text)
 {
-  json_t *lines = json_array ();
+  struct strings lines = {};
 
   while (*text != '\0') {
     size_t length = strcspn (text, "\n");
 
-    json_array_append_new (lines, json_stringn (text, length));
+    lists_add_text (&lines, "%.*s", (int) length, text);
     text += length + (text[length] == '\n');
   }
   return lines;
@@ -36,12 +44,12 @@ key_length (const char *line)
 
 /* Returns the one of LINES that has the key of LINE, or NULL. */
 static const char *
-find_key (const json_t *lines, const char *line)
+find_key (struct strings lines, const char *line)
 {
   size_t length = key_length (line);
 
-  list_foreach (one, lines) {
-    const char *other = json_string_value (one);
+  vector_foreach (one, lines) {
+    const char *other = *one;
 
     if (key_length (other) == length && strncmp (other, line, length) == 0)
       return other;
@@ -52,20 +60,21 @@ find_key (const json_t *lines, const char *line)
 char *
 applied_merge (const char *before, const char *after, const char *text)
 {
-  json_auto_t *old = split_lines (before), *new = split_lines (after);
-  json_auto_t *lines = split_lines (text);
+  AUTO (strings, old) = split_lines (before);
+  AUTO (strings, new) = split_lines (after);
+  AUTO (strings, lines) = split_lines (text);
   char *result = format_text ("%s", "");
 
-  list_foreach (one, lines) {
-    const char *line = json_string_value (one);
+  vector_foreach (one, lines) {
+    const char *line = *one;
 
-    if (list_has_text (old, line) && !list_has_text (new, line))
+    if (lists_has_text (old, line) && !lists_has_text (new, line))
       line = find_key (new, line);
     if (line != NULL)
       format_append (&result, "%s\n", line);
   }
-  list_foreach (one, new) {
-    const char *line = json_string_value (one);
+  vector_foreach (one, new) {
+    const char *line = *one;
 
     if (find_key (old, line) == NULL && find_key (lines, line) == NULL)
       format_append (&result, "%s\n", line);
@@ -87,8 +96,8 @@ parse (const char *text)
 struct volume_conf *
 applied_conf (const struct volume_conf *pair)
 {
-  json_auto_t *text = conf_files_text (APPLIED);
-  struct volume_conf *conf = parse (json_string_value (text));
+  CLEANUP_FREE char *text = conf_files_text_typed (APPLIED);
+  struct volume_conf *conf = parse (text);
   const char *applied = conf_value (conf, "etcd-ca");
   const char *present = conf_value (pair, "etcd-ca");
 
@@ -99,12 +108,12 @@ applied_conf (const struct volume_conf *pair)
   return NULL;
 }
 
-json_t *
+char *
 applied_text (const struct volume_conf *pair)
 {
   CLEANUP_CONF struct volume_conf *conf = applied_conf (pair);
 
-  return conf != NULL ? conf_files_text (APPLIED) : NULL;
+  return conf != NULL ? conf_files_text_typed (APPLIED) : NULL;
 }
 
 /* Returns TEXT with the edits of the present pair.conf, or NULL. */
@@ -112,12 +121,12 @@ static char *
 add_edits (const char *path, const char *text)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *applied = applied_text (pair), *present = conf_files_text (path);
+  CLEANUP_FREE char *applied = applied_text (pair),
+                    *present = conf_files_text_typed (path);
 
-  if (applied == NULL || present == NULL || json_equal (applied, present))
+  if (applied == NULL || present == NULL || strcmp (applied, present) == 0)
     return NULL;
-  CLEANUP_FREE char *merged = applied_merge (json_string_value (applied),
-                                             json_string_value (present), text);
+  CLEANUP_FREE char *merged = applied_merge (applied, present, text);
   CLEANUP_CONF struct volume_conf *conf = parse (merged);
 
   return conf != NULL ? format_text ("%s", merged) : NULL;
@@ -137,31 +146,28 @@ store_pair (const char *path, const char *text, bool keeps_edits)
 }
 
 bool
-applied_store (json_t *files, bool keeps_edits)
+applied_store (struct pairs files, bool keeps_edits)
 {
   CLEANUP_FREE char *pair_path = conf_path (PAIR_NAME);
 
-  object_foreach (path, value, files) {
-    const char *text = json_string_value (value);
-
-    if (text == NULL ||
-        !(strcmp (path, pair_path) == 0 ? store_pair (path, text, keeps_edits)
-                                        : conf_files_write (path, text)))
+  vector_foreach (file, files)
+    if (file->value == NULL ||
+        !(strcmp (file->key, pair_path) == 0
+            ? store_pair (file->key, file->value, keeps_edits)
+            : conf_files_write (file->key, file->value)))
       return false;
-  }
   return true;
 }
 
 bool
 applied_change (const struct volume_conf *pair, const char *text)
 {
-  json_auto_t *applied = applied_text (pair);
-  json_auto_t *present = conf_files_text (pair->path);
+  CLEANUP_FREE char *applied = applied_text (pair);
+  CLEANUP_FREE char *present = conf_files_text_typed (pair->path);
 
   if (applied == NULL || present == NULL)
     return true;
-  CLEANUP_FREE char *next = applied_merge (json_string_value (present), text,
-                                           json_string_value (applied));
+  CLEANUP_FREE char *next = applied_merge (present, text, applied);
 
   return conf_files_write (APPLIED, next);
 }

@@ -11,15 +11,27 @@
 
 #include "files.h"
 
-/* Returns that text.  Returns NULL if it is missing or outdated. */
-json_t *applied_text (const struct volume_conf *pair);
+/* A field for a struct pairs with the contents of files, by path.  A value that
+ * is no text is parsed as NULL.
+ */
+extern const struct schema applied_files_schema;
+#define FIELD_FILES(member, text)                          \
+  {                                                        \
+    .key = text, .offset = offsetof (struct SELF, member), \
+    .type = &applied_files_schema                          \
+  }
+
+/* Returns that text, which the caller frees, or NULL if it is missing or
+ * outdated.
+ */
+char *applied_text (const struct volume_conf *pair);
 /* The same, parsed.  The caller frees it. */
 struct volume_conf *applied_conf (const struct volume_conf *pair);
 /* Stores FILES, which has a text for each path.  If KEEPS_EDITS is true, the
  * user's edits of pair.conf are made in its new text too.  This function and
  * the next one return false after printing an error.
  */
-bool applied_store (json_t *files, bool keeps_edits);
+bool applied_store (struct pairs files, bool keeps_edits);
 /* Call this before a command changes single lines of PAIR, to get TEXT. */
 bool applied_change (const struct volume_conf *pair, const char *text);
 /* Returns TEXT with the changes of lines that lead from BEFORE to AFTER.  The

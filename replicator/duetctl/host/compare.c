@@ -15,35 +15,35 @@ has_compared (const struct node_state *node)
 }
 
 static uint64_t
-show_lost_ranges (const char *name, const json_t *status)
+show_lost_ranges (const char *name, const struct node_status *status)
 {
-  list_foreach (range, node_details_of (status).unreadable_ranges)
+  vector_foreach (range, status->unreadable.ranges)
     complain ("%s: neither copy can read %" PRIu64 " bytes at %" PRIu64 ".",
-              name, list_number_at (range, 1), list_number_at (range, 0));
-  return node_details_of (status).unreadable_bytes;
+              name, range->length, range->offset);
+  return status->unreadable.bytes;
 }
 
 struct comparison
 compare_copies (const char *name, const char *own, const char *keeper)
 {
-  json_auto_t *here = ask_status_quietly (own);
-  const char *primary = node_state_of (here).is_in_charge ? own : keeper;
-  json_auto_t *before = ask_status_quietly (primary);
+  AUTO (node_status, here) = ask_status_quietly_typed (own);
+  const char *primary = here.state.is_in_charge ? own : keeper;
+  AUTO (node_status, before) = ask_status_quietly_typed (primary);
   struct comparison result = { .is_complete = false };
 
-  if (!node_state_of (before).is_verifying &&
-      ask_to (primary, json_pack ("{s:s}", "command", "verify")) != EXIT_OK)
+  if (!before.state.is_verifying &&
+      ask_to_typed (primary, REQUEST ("verify")) != EXIT_OK)
     return result;
-  json_auto_t *after = AWAIT (.control = primary, .is_over = has_compared,
-                              .limit_ms = AWAIT_NO_LIMIT,
-                              .obeys_timeout = true);
-  struct node_comparison verify = node_details_comparison (after);
+  AUTO (node_status, after) = AWAIT_typed (.control = primary,
+                                           .is_over = has_compared,
+                                           .limit_ms = AWAIT_NO_LIMIT,
+                                           .obeys_timeout = true);
 
-  if (!verify.exists || verify.is_active || verify.is_cancelled ||
-      !node_state_of (after).is_in_sync)
+  if (!after.verify.exists || after.verify.is_active ||
+      after.verify.why_ended != NULL || !after.state.is_in_sync)
     return result;
-  json_auto_t *kept = ask_status_quietly (keeper);
+  AUTO (node_status, kept) = ask_status_quietly_typed (keeper);
 
-  return (struct comparison){ kept != NULL, verify.left_blocks,
-                              show_lost_ranges (name, kept) };
+  return (struct comparison){ kept.exists, after.compared.different_blocks,
+                              show_lost_ranges (name, &kept) };
 }

@@ -63,12 +63,14 @@ unit_of (const struct volume_conf *conf, const struct conf_line *line,
                        (int) (strlen (file) - strlen (".conf")), file);
 }
 
-/* Returns the values of the comma-separated PROPERTIES, or NULL. */
-static json_t *
+/* Returns the values of the comma-separated PROPERTIES, or NULL.  The caller
+ * frees them.
+ */
+static char *
 ask_systemd (const char *unit, const char *properties)
 {
-  return run_for_text (WORDS ("systemctl", "show", "-P", properties, unit), "",
-                       0);
+  return run_for_text_typed (
+    WORDS ("systemctl", "show", "-P", properties, unit), "", 0);
 }
 
 /* If a drop-in gives UNIT another user, more groups or a mount for PATH, its
@@ -77,14 +79,13 @@ ask_systemd (const char *unit, const char *properties)
 static bool
 has_usual_rights (const char *unit, const char *path)
 {
-  json_auto_t *groups = ask_systemd (unit, "SupplementaryGroups");
-  json_auto_t *mounts = ask_systemd (unit, "BindPaths,BindReadOnlyPaths");
-  json_auto_t *user = ask_systemd (unit, "User");
+  CLEANUP_FREE char *groups = ask_systemd (unit, "SupplementaryGroups");
+  CLEANUP_FREE char *mounts = ask_systemd (unit, "BindPaths,BindReadOnlyPaths");
+  CLEANUP_FREE char *user = ask_systemd (unit, "User");
 
   return groups != NULL && mounts != NULL && user != NULL &&
-    strcmp (json_string_value (user), "duet\n") == 0 &&
-    json_string_length (groups) <= strlen ("\n") &&
-    !is_below (path, json_string_value (mounts));
+    strcmp (user, "duet\n") == 0 && strlen (groups) <= strlen ("\n") &&
+    !is_below (path, mounts);
 }
 
 /* Does PROPERTY hide PATH or its link target, because that is in FOLDERS? */
@@ -93,12 +94,12 @@ is_hidden_by (const char *unit, const char *path, const char *folders,
               const char *property)
 {
   char real[PATH_MAX];
-  json_auto_t *value = is_below (path, folders) ||
+  CLEANUP_FREE char *value = is_below (path, folders) ||
       (realpath (path, real) != NULL && is_below (real, folders))
     ? ask_systemd (unit, property)
     : NULL;
 
-  return value != NULL && strncmp (json_string_value (value), "yes", 3) == 0;
+  return value != NULL && strncmp (value, "yes", 3) == 0;
 }
 
 static bool
@@ -110,11 +111,11 @@ is_hidden (const char *unit, const char *path)
 
 /* Checks a file in the folder of the configuration. */
 static bool
-check_file (const struct passwd *user, const char *path, const json_t *ignored)
+check_file (const struct passwd *user, const char *path, struct flags ignored)
 {
   const char *unit = NODE_UNIT (PAIR_NAME); /* stands for all volumes */
 
-  if (has_key (ignored, path))
+  if (flags_is_set (ignored, path))
     return true;
   if (is_hidden (unit, path) && has_usual_rights (unit, path))
     return fail_with (
@@ -138,7 +139,7 @@ check_key (const struct passwd *user, const struct volume_conf *conf,
   const char *unit = unit_of (conf, line, (char[PATH_MAX]){ "" });
 
   if (is_below (path, conf_folder ()))
-    return check_file (user, path, NULL);
+    return check_file (user, path, (struct flags){});
   /* Each volume can have a drop-in of its own. */
   if (inherit_is_pair_file (conf) ||
       !(is_denied (user, path) || is_hidden (unit, path)) ||
@@ -156,11 +157,11 @@ check_keys (const struct passwd *user, const struct volume_conf *conf,
 {
   if (strcmp (line->key, "nbd-tls-certificates") != 0)
     return check_key (user, conf, line, line->value);
-  json_auto_t *paths = files_glob (
+  AUTO (strings, paths) = files_glob_typed (
     files_text ("%s/{ca-cert,{client,server}-{cert,key}}.pem", line->value));
 
-  list_foreach (path, paths)
-    if (!check_key (user, conf, line, json_string_value (path)))
+  vector_foreach (path, paths)
+    if (!check_key (user, conf, line, *path))
       return false;
   return true;
 }
@@ -180,8 +181,8 @@ check_written (const struct volume_conf *conf, const struct conf_line *line)
       (line->table != &proxy_table &&
        conf_this_node (conf, (char[CONF_HOST]){ "" }) == -1))
     return true;
-  json_auto_t *more = ask_systemd (unit, "ReadWritePaths");
-  json_auto_t *protection = ask_systemd (unit, "ProtectSystem");
+  CLEANUP_FREE char *more = ask_systemd (unit, "ReadWritePaths");
+  CLEANUP_FREE char *protection = ask_systemd (unit, "ProtectSystem");
   const char *folder = files_text (
     "%.*s/", (int) (strrchr (line->value, '/') - line->value), line->value);
   char real[PATH_MAX] = "";
@@ -190,11 +191,9 @@ check_written (const struct volume_conf *conf, const struct conf_line *line)
   if (realpath (line->value, real) == NULL)
     (void) !realpath (folder, real);
   if (more == NULL || protection == NULL ||
-      strncmp (json_string_value (protection), "strict", strlen ("strict")) !=
-        0 ||
-      is_below (line->value, json_string_value (more)) ||
-      is_below (real, json_string_value (more)) || is_below (real, own) ||
-      !has_usual_rights (unit, line->value))
+      strncmp (protection, "strict", strlen ("strict")) != 0 ||
+      is_below (line->value, more) || is_below (real, more) ||
+      is_below (real, own) || !has_usual_rights (unit, line->value))
     return true;
   return fail_with (
     false,
@@ -205,7 +204,7 @@ check_written (const struct volume_conf *conf, const struct conf_line *line)
 }
 
 bool
-conf_access_check (const struct volume_conf *conf, const json_t *ignored)
+conf_access_check (const struct volume_conf *conf, struct flags ignored)
 {
   /* The units belong to the default folder. */
   const struct passwd *user = getenv ("DUET_CONF_DIR") == NULL &&
@@ -219,7 +218,7 @@ conf_access_check (const struct volume_conf *conf, const json_t *ignored)
     const struct conf_line *line = &conf->lines[i];
 
     if (line->option == NULL || line->option->type != TYPE_PATH ||
-        line->value[0] != '/' || has_key (ignored, line->value))
+        line->value[0] != '/' || flags_is_set (ignored, line->value))
       continue;
     if (!(conf_is_key_file (line) ? check_keys (user, conf, line)
                                   : check_written (conf, line)))

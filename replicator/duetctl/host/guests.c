@@ -3,16 +3,21 @@
  * guests.c: which guest of Proxmox VE uses a volume.  The number in the name of
  * a disk is only its owner: see users_of in DuetPlugin.pm.
  */
-#include "duetctl/host/host.h"
 #include "files.h"
+
+#define SELF guest_disk
+static SCHEMA_STRUCT (guest_disk, TUPLE, FIELD (name, NULL),
+                      FIELD (guest, NULL));
+#undef SELF
+SCHEMA_VECTOR (guest_disks, LIST, guest_disk);
 
 #define PENDING(line)                                            \
   (strncasecmp (line, "[pending]", strlen ("[pending]")) == 0 || \
    strncasecmp (line, "[pve:pending]", strlen ("[pve:pending]")) == 0)
 
-/* Adds GUEST to the array of each disk in its configuration TEXT. */
+/* Adds each disk in the configuration TEXT of GUEST. */
 static void
-add_disks (json_t *users, unsigned guest, char *text)
+add_disks (struct guest_disks *disks, unsigned guest, char *text)
 {
   bool is_current = true;
   char *line, *word;
@@ -28,43 +33,45 @@ add_disks (json_t *users, unsigned guest, char *text)
       const char *name = slash != NULL ? slash : colon;
 
       if (colon != NULL && names_guest (name + 1) != 0)
-        json_array_append_new (child_at (users, name + 1, json_array ()),
-                               json_integer (guest));
+        vector_add (disks,
+                    (struct guest_disk){ format_text ("%s", name + 1), guest });
     }
   }
 }
 
-json_t *
+struct guest_disks
 guests_read (void)
 {
-  json_auto_t *paths = files_glob (GUESTS_FOLDERS "/*.conf");
-  json_t *users = json_object ();
+  AUTO (strings, paths) = files_glob_typed (GUESTS_FOLDERS "/*.conf");
+  struct guest_disks disks = {};
 
-  list_foreach (one, paths) {
-    const char *path = json_string_value (one);
+  vector_foreach (one, paths) {
+    const char *path = *one;
     struct textfile file = { .text = NULL };
 
     if (textfile_read (path, &file) == NULL)
-      add_disks (users, (unsigned) strtoul (basename (path), NULL, 10),
+      add_disks (&disks, (unsigned) strtoul (basename (path), NULL, 10),
                  file.text);
     textfile_free (&file);
   }
-  return users;
+  return disks;
 }
 
 unsigned
-guests_user_of (const json_t *guests, const char *volume)
+guests_user_of (struct guest_disks disks, const char *volume)
 {
-  const json_t *users = json_object_get (
-    guests, files_text ("%.*s", (int) strcspn (volume, "."), volume));
+  const char *name = files_text ("%.*s", (int) strcspn (volume, "."), volume);
+  const struct guest_disk *first = vector_find (disks, name, name);
+  unsigned owner = names_guest (volume);
 
-  return users == NULL || list_has_number (users, names_guest (volume))
-    ? names_guest (volume)
-    : (unsigned) list_number_at (users, 0);
+  vector_foreach (disk, disks)
+    if (disk->guest == owner && strcmp (disk->name, name) == 0)
+      return owner;
+  return first != NULL ? (unsigned) first->guest : owner;
 }
 
 /* A virtual machine has a "name", and a container a "hostname". */
-static json_t *
+static const char *
 find_name (char *text)
 {
   for (char *line; (line = strsep (&text, "\n")) != NULL && line[0] != '[';) {
@@ -72,25 +79,27 @@ find_name (char *text)
 
     if (line != NULL &&
         (strcmp (key, "name") == 0 || strcmp (key, "hostname") == 0))
-      return text_json (textfile_trim (line));
+      return textfile_trim (line);
   }
-  return json_string ("");
+  return "";
 }
 
-json_t *
+struct pairs
 guests_read_names (void)
 {
-  json_auto_t *paths = files_glob (GUESTS_FOLDERS "/*.conf");
-  json_t *names = json_object ();
+  AUTO (strings, paths) = files_glob_typed (GUESTS_FOLDERS "/*.conf");
+  struct pairs names = {};
 
-  list_foreach (one, paths) {
-    const char *path = json_string_value (one);
+  vector_foreach (one, paths) {
+    const char *path = *one;
     struct textfile file = { .text = NULL };
 
-    if (textfile_read (path, &file) == NULL)
-      json_object_set_new (
-        names, files_text ("%lu", strtoul (basename (path), NULL, 10)),
-        find_name (file.text));
+    if (textfile_read (path, &file) == NULL) {
+      CLEANUP_FREE char *name = lists_copy_text (find_name (file.text));
+
+      lists_set (&names,
+                 files_text ("%lu", strtoul (basename (path), NULL, 10)), name);
+    }
     textfile_free (&file);
   }
   return names;

@@ -11,6 +11,7 @@
 #include "duetctl/output/output.h"
 #include "duetctl/run/remote.h"
 #include "health/items.h"
+#include "flags.h"
 
 /* ---------------------------------------------------------------- volumes.c */
 
@@ -70,12 +71,20 @@ bool volume_is_on_peer (const char *via, const struct conf_node *peer,
 
 #define GUESTS_FOLDERS "/etc/pve/nodes/*/{qemu-server,lxc}"
 
+struct guest_disk {
+  const char *name;
+  uint64_t guest; /* that uses it */
+};
+
+VECTOR (guest_disks, struct guest_disk);
+SCHEMA_DECLARE (guest_disks);
+
 /* Reads the configurations of Proxmox VE's guests, for guests_user_of. */
-json_t *guests_read (void);
-/* Returns a new object with the name of each guest, by its number. */
-json_t *guests_read_names (void);
+struct guest_disks guests_read (void);
+/* Returns the name of each guest, by its number. */
+struct pairs guests_read_names (void);
 /* Returns the guest that uses VOLUME, or else its owner, or 0. */
-unsigned guests_user_of (const json_t *guests, const char *volume);
+unsigned guests_user_of (struct guest_disks disks, const char *volume);
 
 /* ------------------------------------------------------------------ names.c */
 
@@ -110,10 +119,10 @@ bool conf_files_write (const char *path, const char *text);
 /* ------------------------------------------------------------ conf-access.c */
 
 /* Can the services read CONF, its pair.conf and its keys, and write its other
- * paths?  IGNORED is NULL, or an object with paths as keys.  Returns false
+ * paths?  The paths that are set in IGNORED are not checked.  Returns false
  * after printing an error.
  */
-bool conf_access_check (const struct volume_conf *conf, const json_t *ignored);
+bool conf_access_check (const struct volume_conf *conf, struct flags ignored);
 
 /* ------------------------------------------------------------------ ports.c */
 

@@ -78,9 +78,8 @@ pool_health_check (const struct volume_conf *conf, const json_t *pools,
 bool
 pool_health_awaits_disk (const char *pool)
 {
-  struct pool_replacement replacement = pool_replacement_load (pool);
+  AUTO (pool_replacement, replacement) = pool_replacement_load (pool);
 
-  pool_replacement_free (&replacement);
   return replacement.has_begun && !replacement.refills;
 }
 

@@ -10,6 +10,15 @@
 
 #define PATH_OF(pool) files_text ("%s/pool-%s.replacing", conf_folder (), pool)
 
+#define SELF pool_replacement
+SCHEMA_STRUCT (pool_replacement, OBJECT,
+               FIELD_OF (counts, unreadable, "unreadable", .always = true),
+               FIELD_OF (strings, lose, "lose", .always = true),
+               FIELD_OF (strings, old_nodes, "old_nodes", .always = true),
+               FIELD_OF (pairs, generations, "generations", .always = true),
+               FIELD (refills, "refills"));
+#undef SELF
+
 bool
 pool_replacement_has_begun (const char *pool)
 {
@@ -20,46 +29,19 @@ struct pool_replacement
 pool_replacement_load (const char *pool)
 {
   const char *path = PATH_OF (pool);
-  json_auto_t *stored = files_exists (path) ? files_load (path) : NULL;
-  struct pool_replacement replacement = {
-    .has_begun = stored != NULL,
-    .refills = is_true (stored, "refills"),
-    .old_nodes = json_array (),
-    .generations = json_object (),
-    .unreadable = json_object (),
-    .lose = json_array (),
-  };
+  struct pool_replacement replacement = {};
 
-  json_array_extend (replacement.old_nodes,
-                     json_object_get (stored, "old_nodes"));
-  json_object_update (replacement.generations,
-                      json_object_get (stored, "generations"));
-  json_object_update (replacement.unreadable,
-                      json_object_get (stored, "unreadable"));
-  json_array_extend (replacement.lose, json_object_get (stored, "lose"));
+  replacement.has_begun = files_exists (path) &&
+    files_load_typed (path, AS (pool_replacement, &replacement));
   return replacement;
-}
-
-void
-pool_replacement_free (struct pool_replacement *replacement)
-{
-  json_decrefp (&replacement->old_nodes);
-  json_decrefp (&replacement->generations);
-  json_decrefp (&replacement->unreadable);
-  json_decrefp (&replacement->lose);
 }
 
 bool
 pool_replacement_save (const char *pool,
                        const struct pool_replacement *replacement)
 {
-  json_auto_t *stored = json_pack (
-    "{s:O, s:O, s:O, s:O, s:o*}", "unreadable", replacement->unreadable, "lose",
-    replacement->lose, "old_nodes", replacement->old_nodes, "generations",
-    replacement->generations, "refills",
-    replacement->refills ? json_true () : NULL);
-
-  return stored != NULL && files_publish (PATH_OF (pool), stored);
+  return files_publish_typed (PATH_OF (pool),
+                              AS (pool_replacement, replacement));
 }
 
 bool

@@ -28,81 +28,82 @@ find_file (char path[PATH_MAX])
   return realpath (link, path) != NULL ? path : files_format (path, "%s", link);
 }
 
-/* Adds the key in LINE to the object KEYS. */
+/* Adds the key in LINE to KEYS. */
 static void
-add_line (json_t *keys, const char *line)
+add_line (struct pairs *keys, const char *line)
 {
   CLEANUP_FREE char *copy = format_text ("%s", line != NULL ? line : "");
   struct authorized_key parsed;
 
-  if (logins_parse_line (copy, &parsed))
-    json_object_set_new (keys, parsed.key, text_json (parsed.host));
+  if (!logins_parse_line (copy, &parsed))
+    return;
+  CLEANUP_FREE char *host = lists_copy_text (parsed.host);
+
+  lists_set (keys, parsed.key, host);
 }
 
-json_t *
+struct strings
 root_keys_own (void)
 {
-  json_auto_t *paths = files_glob (files_text ("%s/.ssh/*", home ()));
-  json_auto_t *keys = json_object ();
-  json_t *list = json_array ();
+  AUTO (strings, paths) = files_glob_typed (files_text ("%s/.ssh/*", home ()));
+  AUTO (pairs, keys) = {};
+  struct strings list = {};
 
-  list_foreach (one, paths) {
-    const char *path = json_string_value (one);
-    json_auto_t *public = conf_files_text (files_text ("%s.pub", path));
+  vector_foreach (one, paths) {
+    const char *path = *one;
+    CLEANUP_FREE char *public = conf_files_text_typed (
+      files_text ("%s.pub", path));
     CLEANUP_FREE char *derived = NULL;
 
     if (public == NULL && strncmp (basename (path), "id_", 3) == 0 &&
         strchr (basename (path), '.') == NULL)
       derived = run_capture (WORDS ("ssh-keygen", "-y", "-P", "", "-f", path),
                              "", true, KEYGEN_MS);
-    add_line (keys, public != NULL ? json_string_value (public) : derived);
+    add_line (&keys, public != NULL ? public : derived);
   }
-  object_foreach (key, host, keys)
-    json_array_append_new (list, json_string (key));
+  vector_foreach (one, keys)
+    lists_add_text (&list, "%s", one->key);
   return list;
 }
 
-/* A comment may be in any encoding. */
-json_t *
-root_keys_read_lines (void)
+bool
+root_keys_read_lines (struct strings *lines)
 {
   char path[PATH_MAX];
   FILE *in = fopen (find_file (path), "re");
   bool is_read = in != NULL || errno == ENOENT;
-  json_auto_t *lines = json_array ();
   CLEANUP_FREE char *line = NULL;
   size_t room;
 
   while (in != NULL && getline (&line, &room, in) != -1)
-    json_array_append_new (lines,
-                           json_stringn_nocheck (line, strcspn (line, "\n")));
+    lists_add_text (lines, "%.*s", (int) strcspn (line, "\n"), line);
   if (in != NULL) {
     is_read = !ferror (in);
     fclose (in);
   }
-  return is_read ? json_incref (lines)
-                 : fail_with (NULL, "%s cannot be read.", path);
+  return is_read || fail_with (false, "%s cannot be read.", path);
 }
 
 bool
-root_keys_write_lines (const json_t *lines)
+root_keys_write_lines (struct strings lines)
 {
   CLEANUP_FREE char *text = format_text ("%s", "");
 
-  list_foreach (line, lines)
-    format_append (&text, "%s\n", json_string_value (line));
+  vector_foreach (line, lines)
+    format_append (&text, "%s\n", *line);
   fileio_make_folder (files_text ("%s/.ssh", home ()), 0700);
   return files_save_text (find_file ((char[PATH_MAX]){ "" }), text, 0600);
 }
 
-json_t *
+struct pairs
 root_keys_authorized (void)
 {
-  json_auto_t *lines = root_keys_read_lines ();
-  json_t *keys = json_object ();
+  AUTO (strings, lines) = {};
+  struct pairs keys = {};
 
-  list_foreach (line, lines)
-    add_line (keys, json_string_value (line));
+  if (root_keys_read_lines (&lines))
+    vector_foreach (line, lines)
+      add_line (&keys, *line);
   return keys;
 }
 
@@ -114,17 +115,21 @@ root_keys_are_shared (void)
 }
 
 bool
-root_keys_revoke (const json_t *keys)
+root_keys_revoke (struct pairs keys)
 {
-  json_auto_t *lines = root_keys_read_lines ();
+  AUTO (strings, lines) = {};
+  AUTO (strings, next) = {};
 
-  list_foreach (line, lines) {
-    CLEANUP_FREE char *copy = format_text ("%s", json_string_value (line));
-    CLEANUP_FREE char *comment = format_text ("# removed by duet: %s", copy);
+  if (!root_keys_read_lines (&lines))
+    return false;
+  vector_foreach (line, lines) {
+    CLEANUP_FREE char *copy = format_text ("%s", *line);
     struct authorized_key parsed;
+    bool is_revoked = logins_parse_line (copy, &parsed) &&
+      lists_get (keys, parsed.key) != NULL;
 
-    if (logins_parse_line (copy, &parsed) && has_key (keys, parsed.key))
-      json_string_set_nocheck (line, comment);
+    lists_add_text (&next, "%s%s", is_revoked ? "# removed by duet: " : "",
+                    *line);
   }
-  return lines != NULL && root_keys_write_lines (lines);
+  return root_keys_write_lines (next);
 }

@@ -8,22 +8,22 @@
 
 #include "files.h"
 
-/* Returns an array with the keys whose private part root has. */
-json_t *root_keys_own (void);
-/* Returns an object with each key that may run any command.  The value is the
- * HOST of its comment root@HOST, or "".
+/* Returns the keys whose private part root has. */
+struct strings root_keys_own (void);
+/* Returns each key that may run any command.  The value is the HOST of its
+ * comment root@HOST, or "".
  */
-json_t *root_keys_authorized (void);
+struct pairs root_keys_authorized (void);
 /* Does a cluster of Proxmox VE share these logins among its hosts? */
 bool root_keys_are_shared (void);
 
-/* Returns an array with the lines of authorized_keys, or NULL after printing an
- * error.
+/* Adds the lines of authorized_keys to LINES.  They may be in any encoding.
+ * This function and the next two return false after printing an error.
  */
-json_t *root_keys_read_lines (void);
-/* Replaces that file.  Returns false after printing an error. */
-bool root_keys_write_lines (const json_t *lines);
-/* Turns the logins of KEYS, an object, into comments.  Returns like that. */
-bool root_keys_revoke (const json_t *keys);
+bool root_keys_read_lines (struct strings *lines);
+/* Replaces that file. */
+bool root_keys_write_lines (struct strings lines);
+/* Turns the logins of KEYS into comments. */
+bool root_keys_revoke (struct pairs keys);
 
 #endif /* DUET_DUETCTL_ROOT_KEYS_H */

@@ -1,66 +1,80 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * task-content.c: parses the task files of a volume.
+ * task-content.c: the formats of the task files of a volume.
  */
-#include "task-content.h"
+#include "task.h"
 
-#include "base/json-lists.h"
-#include "duetctl/output/output.h"
+#define OR_NULL .keeps_null = true, .or_null = true
 
-struct task_peer
-task_content_peer (const json_t *task)
-{
-  return (struct task_peer){
-    .via = string_at (task, "peer_via"),
-    .node = { .name = format_get_text (task, "peer"),
-              .address = format_get_text (task, "address") },
-  };
-}
+#define SELF task_creation
+SCHEMA_STRUCT (task_creation, OBJECT, FIELD_EXISTS (exists),
+               FIELD (size, "size", OR_NULL), FIELD (from, "from", OR_NULL),
+               FIELD (format, "format", OR_NULL),
+               FIELD (peer_via, "peer_via", OR_NULL),
+               FIELD (keeps, "keep", .always = true),
+               FIELD (is_second, "second", .always = true),
+               FIELD (number, "number", .always = true),
+               FIELD (pool, "pool", OR_NULL));
+#undef SELF
+#define SELF task_deletion
+SCHEMA_STRUCT (task_deletion, OBJECT, FIELD_EXISTS (exists),
+               FIELD (is_here, "here", .always = true),
+               FIELD (erases, "data", .always = true),
+               FIELD (only_unused, "unused", .always = true),
+               FIELD (file, "file", OR_NULL),
+               FIELD (peer.via, "peer_via", OR_NULL),
+               FIELD (peer.node.name, "peer", .or_null = true),
+               FIELD (peer.node.address, "address", .or_null = true),
+               FIELD_OF (numbers, ports, "ports", .always = true),
+               FIELD_OF (strings, ids, "ids", .always = true),
+               FIELD (checks_clients, "if_unused"), FIELD_UNKNOWN (unknown));
+#undef SELF
+#define SELF task_rename
+SCHEMA_STRUCT (task_rename, OBJECT, FIELD_EXISTS (exists),
+               FIELD (new_name, "new_name"),
+               FIELD (peer.via, "peer_via", .keeps_null = true),
+               FIELD (peer.node.name, "peer"),
+               FIELD (peer.node.address, "address"), FIELD (is_here, "here"),
+               FIELD (runs, "runs"), FIELD (attaches, "attaches"),
+               FIELD_UNKNOWN (unknown));
+#undef SELF
+#define SELF task_rollback
+SCHEMA_STRUCT (task_rollback, OBJECT, FIELD_EXISTS (exists),
+               FIELD (has_no_undo, "no_undo", .always = true));
+#undef SELF
 
 struct task_creation
-task_content_creation (const json_t *task)
+task_content_creation (const char *volume)
 {
-  return (struct task_creation){
-    .size = string_at (task, "size"),
-    .from = string_at (task, "from"),
-    .format = string_at (task, "format"),
-    .pool = string_at (task, "pool"),
-    .peer_via = string_at (task, "peer_via"),
-    .number = (long) json_integer_value (json_object_get (task, "number")),
-    .keeps = is_true (task, "keep"),
-    .is_second = is_true (task, "second"),
-  };
+  struct task_creation task = {};
+
+  task_read_typed (volume, TASK_CREATE, AS (task_creation, &task));
+  return task;
 }
 
 struct task_deletion
-task_content_deletion (const json_t *task)
+task_content_deletion (const char *volume)
 {
-  return (struct task_deletion){
-    .peer = task_content_peer (task),
-    .file = string_at (task, "file"),
-    .ports = json_object_get (task, "ports"),
-    .ids = json_object_get (task, "ids"),
-    .is_here = is_true (task, "here"),
-    .erases = is_true (task, "data"),
-    .only_unused = is_true (task, "unused"),
-    .checks_clients = is_true (task, "if_unused"),
-  };
+  struct task_deletion task = {};
+
+  task_read_typed (volume, TASK_DELETE, AS (task_deletion, &task));
+  return task;
 }
 
 struct task_rename
-task_content_rename (const json_t *task)
+task_content_rename (const char *volume)
 {
-  return (struct task_rename){
-    .peer = task_content_peer (task),
-    .new_name = text_at (task, "new_name"),
-    .is_here = is_true (task, "here"),
-    .runs = is_true (task, "runs"),
-    .attaches = is_true (task, "attaches"),
-  };
+  struct task_rename task = {};
+
+  task_read_typed (volume, TASK_RENAME, AS (task_rename, &task));
+  return task;
 }
 
 struct task_rollback
-task_content_rollback (const json_t *task)
+task_content_rollback (const char *volume)
 {
-  return (struct task_rollback){ .has_no_undo = is_true (task, "no_undo") };
+  struct task_rollback task = {};
+
+  task_read_typed (volume, TASK_ROLLBACK, AS (task_rollback, &task));
+  return task;
 }

@@ -127,9 +127,10 @@ task_has_port (unsigned port)
   json_auto_t *names = task_list (TASK_DELETE);
 
   list_foreach (name, names) {
-    json_auto_t *task = task_read (json_string_value (name), TASK_DELETE);
+    AUTO (task_deletion,
+          task) = task_content_deletion (json_string_value (name));
 
-    if (list_has_number (task_content_deletion (task).ports, port))
+    if (lists_has_number (task.ports, port))
       return true;
   }
   return false;

@@ -6,10 +6,10 @@
 
 #include "files.h"
 
-json_t *
+struct strings
 unit_state_command (long pid)
 {
-  json_t *words = json_array ();
+  struct strings words = {};
   FILE *file = fopen (files_text ("/proc/%ld/cmdline", pid), "re");
   CLEANUP_FREE char *word = NULL;
   size_t size = 0;
@@ -17,7 +17,7 @@ unit_state_command (long pid)
   if (file == NULL)
     return words;
   while (getdelim (&word, &size, '\0', file) != -1)
-    json_array_append_new (words, json_string (word));
+    lists_add_text (&words, "%s", word);
   fclose (file);
   return words;
 }

@@ -5,12 +5,12 @@
 #ifndef DUET_DUETCTL_UNIT_STATE_H
 #define DUET_DUETCTL_UNIT_STATE_H
 
-#include <jansson.h>
+#include "base/lists.h"
 
 /* Returns the words of the command line of the process PID.  The list is empty
  * if there is no such process.
  */
-json_t *unit_state_command (long pid);
+struct strings unit_state_command (long pid);
 bool unit_state_is_masked (const char *unit);
 
 #endif /* DUET_DUETCTL_UNIT_STATE_H */

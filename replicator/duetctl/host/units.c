@@ -59,12 +59,13 @@ units_is_active (const char *unit)
 static bool
 sync_links (void)
 {
-  json_auto_t *folders = files_glob (UNIT_FOLDER "/{,*.wants/,*.requires/}");
+  AUTO (strings,
+        folders) = files_glob_typed (UNIT_FOLDER "/{,*.wants/,*.requires/}");
 
-  list_foreach (folder, folders)
-    if (fileio_sync_folder (json_string_value (folder)) != 0 && errno != ENOENT)
-      return fail_with (false, "%s cannot be synced: %s",
-                        json_string_value (folder), strerror (errno));
+  vector_foreach (folder, folders)
+    if (fileio_sync_folder (*folder) != 0 && errno != ENOENT)
+      return fail_with (false, "%s cannot be synced: %s", *folder,
+                        strerror (errno));
   return true;
 }
 
@@ -166,9 +167,9 @@ bool
 units_may_stop_node (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  json_auto_t *status = volume_ask_status (name, conf);
-  const char *file = node_details_of (status).missing_file;
-  enum core_state state = node_state_of (status).state;
+  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
+  const char *file = status.missing_file;
+  enum core_state state = status.state.state;
 
   if (file == NULL || state == STATE_FAILED || state == STATE_SYNCING)
     return true;
@@ -231,10 +232,10 @@ long
 units_main_pid (const char *program, const char *name)
 {
   const char *unit = files_text ("%s@%s.service", program, name);
-  json_auto_t *answer = run_for_json (
-    WORDS ("systemctl", "show", "-P", "MainPID", unit));
+  CLEANUP_FREE char *answer = run_for_text_typed (
+    WORDS ("systemctl", "show", "-P", "MainPID", unit), "", 0);
 
-  return (long) json_integer_value (answer);
+  return answer != NULL ? strtol (answer, NULL, 10) : 0;
 }
 
 /* Is the pool of the volume NAME full?  Sets FOLDER to its folder. */
@@ -315,9 +316,9 @@ units_start (const char *name)
 bool
 units_is_connected (const char *name)
 {
-  json_auto_t *status = find_node_status (name);
+  AUTO (node_status, status) = find_node_status_typed (name);
 
-  return node_state_of (status).is_connected;
+  return status.state.is_connected;
 }
 
 /* systemctl reports success for a masked unit, but leaves it enabled. */

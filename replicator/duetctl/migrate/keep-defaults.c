@@ -18,15 +18,14 @@ proxy_is_exposed (const char *name)
                     *const ends[] = { "", ".d/*.conf" };
 
   for (size_t i = 0; i < 4; i++) {
-    json_auto_t *paths = files_glob (
+    AUTO (strings, paths) = files_glob_typed (
       files_text ("/etc/systemd/system/duetproxy@%s.socket%s", instances[i / 2],
                   ends[i % 2]));
 
-    list_foreach (path, paths) {
-      json_auto_t *text = conf_files_text (json_string_value (path));
+    vector_foreach (path, paths) {
+      CLEANUP_FREE char *text = conf_files_text_typed (*path);
 
-      if (text != NULL &&
-          old_defaults_unit_is_exposed (json_string_value (text)))
+      if (text != NULL && old_defaults_unit_is_exposed (text))
         return true;
     }
   }

@@ -28,12 +28,12 @@ keep_etcd_service_off (void)
 static bool
 convert_host (bool is_new)
 {
-  json_auto_t *mirrors = files_glob (MIRRORS_FOLDER "/*");
+  AUTO (strings, mirrors) = files_glob_typed (MIRRORS_FOLDER "/*");
   bool done = old_pools_repair (is_new);
 
   keep_etcd_service_off ();
-  list_foreach (path, mirrors)
-    done &= old_mirror_convert (basename (json_string_value (path)));
+  vector_foreach (path, mirrors)
+    done &= old_mirror_convert (basename (*path));
   return done;
 }
 

@@ -39,10 +39,12 @@ bool old_pools_repair (bool is_new);
  * changes nothing and succeeds.
  */
 bool old_mirror_convert (const char *name);
-/* STORED is an entry of a catalog.  If a return or an undo has left content
- * that is in no state, gives the entry the step that saves it.  Returns true
- * if it has changed STORED.
+
+struct entry;
+
+/* If a return or an undo has left content that is in no state, gives ENTRY of a
+ * catalog the step that saves it.  Returns true if it has changed ENTRY.
  */
-bool old_mirror_rescue (json_t *stored);
+bool old_mirror_rescue (struct entry *entry);
 
 #endif /* DUET_DUETCTL_MIGRATE_H */

@@ -9,6 +9,8 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "duetctl/host/files.h"
+#include "duetctl/mirror/entry.h"
 #include "health/mirrors.h"
 #include "migrate.h"
 
@@ -18,47 +20,101 @@
 
 /* ---------------------------------------------------------------- format 1 */
 
+/* These keep each key that the conversion does not need. */
+struct old_object {
+  bool exists;
+  const char *rest;
+};
+
+struct old_entry {
+  const char *promoted; /* may be NULL */
+  struct numbers states;
+  bool has_states;
+  const char *rest;
+};
+
+VECTOR (old_entries, struct old_entry);
+
+struct old_catalog {
+  bool exists, has_entries;
+  uint64_t format;
+  struct old_entries entries;
+  struct old_object record;
+  const char *rest;
+};
+
+SCHEMA_DECLARE (old_object);
+SCHEMA_DECLARE (old_catalog);
+#define SELF old_object
+SCHEMA_STRUCT (old_object, OBJECT, FIELD_EXISTS (exists), FIELD_UNKNOWN (rest));
+#undef SELF
+#define SELF old_entry
+static SCHEMA_STRUCT (old_entry, OBJECT, FIELD_UNKNOWN (rest),
+                      FIELD_OF (numbers, states, "states",
+                                KNOWN_IF (has_states)),
+                      FIELD (promoted, "promoted", .keeps_null = true));
+#undef SELF
+static SCHEMA_VECTOR (old_entries, LIST, old_entry);
+#define SELF old_catalog
+SCHEMA_STRUCT (old_catalog, OBJECT, FIELD_EXISTS (exists),
+               FIELD (format, "format"),
+               FIELD_OF (old_entries, entries, "volumes",
+                         KNOWN_IF (has_entries)),
+               FIELD_OF (old_object, record, "record"), FIELD_UNKNOWN (rest));
+#undef SELF
+
+static struct old_catalog
+read_catalog (const char *name)
+{
+  struct old_catalog old = {};
+
+  files_load_typed (system_path (name, MIRRORS_CATALOG),
+                    AS (old_catalog, &old));
+  return old;
+}
+
 /* The folder of the guests also counts, because the catalog may be damaged. */
 static bool
 has_format_1 (const char *name)
 {
-  json_auto_t *old = files_load (system_path (name, MIRRORS_CATALOG));
+  AUTO (old_catalog, old) = read_catalog (name);
 
-  return old != NULL ? number_at (old, "format") == 1
-                     : files_exists (system_path (name, "guests"));
+  return old.exists ? old.format == 1
+                    : files_exists (system_path (name, "guests"));
 }
 
 /* The nodes create empty files on a new disk, so only snapshots count. */
 static bool
-has_data_disk (const char *name, const json_t *old)
+has_data_disk (const char *name, const struct old_catalog *old)
 {
-  json_auto_t *snapshots = files_glob (
+  AUTO (strings, snapshots) = files_glob_typed (
     files_text (DATA_FOLDER "/%s.*.[0-9]*.img.snapshots", name));
-  bool needs_snapshots = old == NULL;
+  bool needs_snapshots = !old->exists;
 
-  list_foreach (entry, json_object_get (old, "volumes")) {
-    const char *promoted = text_at (entry, "promoted");
+  vector_foreach (entry, old->entries) {
+    const char *promoted = entry->promoted;
 
-    if (promoted[0] != '\0' &&
+    if (promoted != NULL && promoted[0] != '\0' &&
         files_exists (files_text (DATA_FOLDER "/%s.img.snapshots", promoted)))
       return true;
-    needs_snapshots |= json_array_size (json_object_get (entry, "states")) > 0;
+    needs_snapshots |= entry->states.count > 0;
   }
-  return json_array_size (snapshots) > 0 ||
+  return snapshots.count > 0 ||
     (!needs_snapshots && !pools_is_missing (NULL, POOL_DEFAULT, NULL));
 }
 
 static bool
 copy_guests (const char *name)
 {
-  json_auto_t *paths = files_glob (system_path (name, "guests/*/*Z"));
+  AUTO (strings, paths) = files_glob_typed (system_path (name, "guests/*/*Z"));
   size_t skip = strlen (system_path (name, ""));
 
-  list_foreach (path, paths) {
-    json_auto_t *file = files_load (json_string_value (path));
+  vector_foreach (path, paths) {
+    AUTO (old_object, file) = {};
 
-    if (file != NULL &&
-        !files_save (data_path (name, json_string_value (path) + skip), file))
+    if (files_load_typed (*path, AS (old_object, &file)) &&
+        !files_save_typed (data_path (name, *path + skip),
+                           AS (old_object, &file)))
       return false;
   }
   return true;
@@ -66,39 +122,43 @@ copy_guests (const char *name)
 
 /* After an interruption, 0.8 may have used the new catalog already. */
 static bool
-copy_catalog (const char *name, json_t *old)
+copy_catalog (const char *name, struct old_catalog *old)
 {
   const char *path = data_path (name, MIRRORS_CATALOG);
 
-  return old == NULL || files_exists (path) ||
-    (json_object_set_new (old, "format", json_integer (2)) == 0 &&
-     files_save (path, old));
+  old->format = 2;
+  return !old->exists || files_exists (path) ||
+    files_save_typed (path, AS (old_catalog, old));
 }
 
 static bool
-clear_system_disk (const char *name, const json_t *old)
+clear_system_disk (const char *name, const struct old_catalog *old)
 {
-  json_t *promoted = json_array ();
-  json_auto_t *role = json_pack ("{s:i, s:o, s:O*}", "format", 2, "volumes",
-                                 promoted, "record",
-                                 json_object_get (old, "record"));
+  CLEANUP_VECTOR struct old_entries promoted = {};
 
-  list_foreach (entry, json_object_get (old, "volumes"))
-    if (has_key (entry, "promoted"))
-      json_array_append (promoted, entry);
+  vector_foreach (entry, old->entries)
+    if (entry->promoted != NULL)
+      vector_add (&promoted, *entry);
+  const struct old_catalog role = { .exists = true,
+                                    .has_entries = true,
+                                    .format = 2,
+                                    .entries = promoted,
+                                    .record = old->record };
+
   return files_remove (system_path (name, "guests")) &&
-    files_save (system_path (name, MIRRORS_CATALOG), role);
+    files_save_typed (system_path (name, MIRRORS_CATALOG),
+                      AS (old_catalog, &role));
 }
 
 static bool
 move_to_data_disk (const char *name)
 {
-  json_auto_t *old = files_load (system_path (name, MIRRORS_CATALOG));
+  AUTO (old_catalog, old) = read_catalog (name);
 
-  if (!has_format_1 (name) || !has_data_disk (name, old))
+  if (!has_format_1 (name) || !has_data_disk (name, &old))
     return true;
-  return (copy_guests (name) && copy_catalog (name, old) &&
-          clear_system_disk (name, old)) ||
+  return (copy_guests (name) && copy_catalog (name, &old) &&
+          clear_system_disk (name, &old)) ||
     fail_with (false,
                "%s: the mirror's catalog must move to " DATA_FOLDER
                ".  Make room there, and run the same command again.",
@@ -139,30 +199,30 @@ old_mirror_convert (const char *name)
  * cleared the duration and the segments, and never set "saves_returns".
  */
 static bool
-lacks_state (const json_t *stored, uint64_t newest)
+lacks_state (const struct entry *entry, uint64_t newest)
 {
-  if (has_key (stored, "promoted") || has_key (stored, "took_s") ||
-      is_true (stored, "saves_returns") || newest == 0 ||
-      json_array_size (json_object_get (stored, "segments")) > 0)
+  if (entry_is_promoted (entry) || entry->has_duration ||
+      entry->saves_returns || newest == 0 || entry->segments.count > 0)
     return false;
   /* An entry that was adopted looks the same, and its copy may be a mixture.
    * But only a machine with a pair.conf can have promoted it since.
    */
-  return number_at (stored, "added") <= newest ||
+  return entry->added <= newest ||
     files_exists (files_text ("%s/" PAIR_NAME ".conf", conf_folder ()));
 }
 
 bool
-old_mirror_rescue (json_t *stored)
+old_mirror_rescue (struct entry *entry)
 {
-  const json_t *states = json_object_get (stored, "states");
-  json_t *newest = json_array_get (states, json_array_size (states) - 1);
-  const char *volume = text_at (stored, "volume");
+  uint64_t newest = entry->states.count > 0
+    ? entry->states.at[entry->states.count - 1]
+    : 0;
+  const char *volume = entry->volume;
 
-  if (!lacks_state (stored, (uint64_t) json_integer_value (newest)))
+  if (!lacks_state (entry, newest))
     return false;
-  if (is_true (stored, "writing") && is_true (stored, "compares")) {
-    json_object_set_new (stored, "is_doubtful", json_true ());
+  if (entry->is_writing && entry->compares) {
+    entry->is_doubtful = true;
     complain ("%s: an earlier release has interrupted a round before or after "
               "the last return.  So the next state may be a mixture, and "
               "counts as damaged.",
@@ -170,9 +230,9 @@ old_mirror_rescue (json_t *stored)
   }
   printf ("%s: its content after the last return or undo becomes a state\n",
           volume);
-  json_object_update_new (stored,
-                          json_pack ("{s:s, s:s, s:O, s:b}", "promoted", volume,
-                                     "step", "save", "step_state", newest,
-                                     "written", false));
+  entry_set_text (entry->promoted, volume);
+  entry_set_text (entry->step, "save");
+  entry->step_state = newest;
+  entry->is_written = false;
   return true;
 }

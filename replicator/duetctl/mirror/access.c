@@ -68,7 +68,7 @@ access_authorize (const char *name, const char *public_key)
   AUTO (strings, lines) = {};
   AUTO (strings, kept) = {};
 
-  if (!schema_take (AS (strings, &lines), root_keys_read_lines ()))
+  if (!root_keys_read_lines (&lines))
     return false;
   vector_foreach (line, lines)
     if (!g_str_has_suffix (*line, end))
@@ -78,7 +78,7 @@ access_authorize (const char *name, const char *public_key)
       &kept, "restrict,command=\"duetctl mirror sync %s --second\" %.*s%s",
       name, (int) strcspn (public_key, "\n"), public_key, end);
   return (public_key == NULL && kept.count == lines.count) ||
-    mirror_write_logins (kept);
+    root_keys_write_lines (kept);
 }
 
 struct strings

@@ -25,7 +25,7 @@ static bool
 describe_node (char text[PATH_MAX], const char *more)
 {
   const char *path = key_path ();
-  CLEANUP_FREE char *key = schema_take_text (shared_files_new_key ("duet"));
+  CLEANUP_FREE char *key = shared_files_new_key ("duet");
   char host[CONF_HOST];
 
   conf_this_node (&(struct volume_conf){ .node_count = 0 }, host);

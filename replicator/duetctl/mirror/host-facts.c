@@ -2,9 +2,6 @@
 /*
  * host-facts.c: converts between structs and the JSON of other folders.
  */
-#include "duetctl/host/root-keys.h"
-#include "duetctl/migrate/migrate.h"
-#include "duetctl/volume/volumes.h"
 #include "mirror.h"
 
 bool
@@ -34,46 +31,10 @@ mirror_add_pools (struct mirror_pools *pools, const char *via,
 struct numbers
 mirror_guests (const char *const *volumes, size_t count)
 {
-  json_auto_t *guests = guests_read ();
+  AUTO (guest_disks, guests) = guests_read ();
   struct numbers users = {};
 
   for (size_t i = 0; i < count; i++)
     vector_add (&users, guests_user_of (guests, volumes[i]));
   return users;
-}
-
-/* The lines of other logins must stay as they are, so they are not rendered. */
-bool
-mirror_write_logins (struct strings lines)
-{
-  json_auto_t *json = json_array ();
-
-  vector_foreach (line, lines)
-    json_array_append_new (json, json_string_nocheck (*line));
-  return root_keys_write_lines (json);
-}
-
-bool
-mirror_revoke_logins (struct pairs keys)
-{
-  json_auto_t *json = schema_render (AS (pairs, &keys));
-
-  return root_keys_revoke (json);
-}
-
-void
-mirror_set_lines (struct volume_request *request, struct pairs lines)
-{
-  json_decref (request->settings);
-  request->settings = lines.count > 0 ? schema_render (AS (pairs, &lines))
-                                      : NULL;
-}
-
-void
-mirror_rescue (struct schema_ref entry)
-{
-  json_auto_t *stored = schema_render (entry);
-
-  if (old_mirror_rescue (stored))
-    schema_parse (entry, stored);
 }

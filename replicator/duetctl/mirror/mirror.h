@@ -186,13 +186,5 @@ bool mirror_add_pools (struct mirror_pools *pools, const char *via,
                        const struct conf_node *host);
 /* Returns the number of the guest that uses each of the VOLUMES, or 0. */
 struct numbers mirror_guests (const char *const *volumes, size_t count);
-/* Like root_keys_write_lines and root_keys_revoke. */
-bool mirror_write_logins (struct strings lines);
-bool mirror_revoke_logins (struct pairs keys);
-/* Applies old_mirror_rescue to the stored form of ENTRY. */
-void mirror_rescue (struct schema_ref entry);
-/* Sets request->settings to LINES, and frees the earlier ones. */
-struct volume_request;
-void mirror_set_lines (struct volume_request *request, struct pairs lines);
 
 #endif /* DUET_DUETCTL_MIRROR_H */

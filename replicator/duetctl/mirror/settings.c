@@ -20,16 +20,6 @@
   "beat,dead,resync-rate,durability,flush-after,flush-every,lease,grace,"      \
   "cache,same-host,proxy-connections,proxy-timeout,proxy-give-up"
 
-/* For step_run_on_nodes. */
-struct conf_step {
-  const char *step, *volume, *text;
-};
-
-#define SELF conf_step
-static SCHEMA_STRUCT (conf_step, OBJECT, FIELD (step, "step"),
-                      FIELD (volume, "volume"), FIELD (text, "text"));
-#undef SELF
-
 struct pairs
 settings_of (const struct volume_conf *conf, bool all)
 {
@@ -72,9 +62,11 @@ configure (const char *name, struct pairs lines, const struct conf_node *peer,
   vector_foreach (line, lines)
     format_append (&text, "%s=%s\n", line->key, line->value);
   for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-    const struct conf_step step = { steps[i], name, text };
+    const struct step_request step = { .step = steps[i],
+                                       .volume = name,
+                                       .text = text };
 
-    if (!step_run_on_nodes (via, peer, schema_render (AS (conf_step, &step))))
+    if (!step_run_on_nodes (via, peer, step))
       return false;
   }
   return mirror_duetctl ("wait", peer != NULL ? "insync" : "serving", name,
@@ -132,12 +124,12 @@ create_in_cluster (struct volume_request *request, struct pairs settings)
   AUTO (pairs, lines) = {};
 
   add_restorable (&lines, settings);
-  mirror_set_lines (request, lines);
+  request->settings = lines;
   bool is_created = lines.count > 0 && is_valid (request) &&
     cluster_change_volume (request) == EXIT_OK;
 
   /* If the nodes refuse the settings, the volume gets the defaults. */
-  mirror_set_lines (request, (struct pairs){});
+  request->settings = (struct pairs){};
   return is_created || cluster_change_volume (request) == EXIT_OK;
 }
 

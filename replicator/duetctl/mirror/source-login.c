@@ -18,7 +18,7 @@ enum { SSHD_MS = 10000, HOST_TEXT = 64 };
 struct pairs
 source_login_describe (void)
 {
-  AUTO (strings, own) = strings_take (root_keys_own ());
+  AUTO (strings, own) = root_keys_own ();
   struct pairs keys = {};
   char host[CONF_HOST];
 
@@ -32,7 +32,7 @@ source_login_describe (void)
 static struct pairs
 find_open (struct pairs stored, struct pairs described)
 {
-  AUTO (pairs, authorized) = pairs_take (root_keys_authorized ());
+  AUTO (pairs, authorized) = root_keys_authorized ();
   struct pairs open = {};
 
   vector_foreach (one, authorized) {
@@ -93,8 +93,8 @@ source_login_list (const char *name)
 static bool
 has_other_key (struct pairs open)
 {
-  AUTO (pairs, authorized) = pairs_take (root_keys_authorized ());
-  AUTO (strings, own) = strings_take (root_keys_own ());
+  AUTO (pairs, authorized) = root_keys_authorized ();
+  AUTO (strings, own) = root_keys_own ();
 
   vector_foreach (one, authorized)
     if (lists_get (open, one->key) == NULL && !lists_has_text (own, one->key))
@@ -187,7 +187,7 @@ source_login_revoke (const char *name)
       "erase the states, so duetctl health reports that.  See \"Root's "
       "login\" in docs/mirror.md.",
       names, why);
-  return mirror_revoke_logins (open)
+  return root_keys_revoke (open)
     ? format_text ("root of %s can no longer log in at the mirror.", names)
     : NULL;
 }

@@ -56,13 +56,15 @@ check_proxmox (struct findings *findings, const struct record_host *retired)
   if (successor != NULL ? successor->id != record_own_id ()
                         : is_online_in_proxmox (retired->name))
     return;
-  json_auto_t *authorized = root_keys_authorized (), *own = root_keys_own ();
+  AUTO (pairs, authorized) = root_keys_authorized ();
+  AUTO (strings, own) = root_keys_own ();
 
-  object_foreach (key, host, authorized)
-    if (strcasecmp (json_string_value (host), retired->name) == 0 &&
-        !list_has_text (own, key))
+  vector_foreach (one, authorized)
+    if (strcasecmp (one->value, retired->name) == 0 &&
+        !lists_has_text (own, one->key))
       findings_note (findings, FINDING_LOGIN_ON_PROXMOX, retired->name,
-                     key + strlen (key) - least (strlen (key), 12));
+                     one->key + strlen (one->key) -
+                       least (strlen (one->key), 12));
 }
 
 void

@@ -8,10 +8,10 @@
 
 #include "duetctl/volume/take.h"
 
-/* Returns the records (takeover.c) in the file PREFIX + HOST by volume name, or
- * NULL if the file cannot be read.
+/* Fills RECORDS, which is empty, with those (takeover.c) in the file PREFIX +
+ * HOST, by volume name.  Returns false if the file cannot be read.
  */
-json_t *records_read (const char *prefix, const char *host);
+bool records_read (const char *prefix, const char *host, struct pairs *records);
 /* Stores RECORD, or deletes the volume's record if RECORD is "". */
 int records_set (const char *prefix, const char *host, const char *volume,
                  const char *record);
@@ -20,7 +20,7 @@ int records_set (const char *prefix, const char *host, const char *volume,
  * RESULT is NULL.
  */
 int takeover_run (const struct takeover_request *request, const char *volume,
-                  json_t **result);
+                  struct takeover_result *result);
 /* Updates the record of VOLUME, and starts the resync of a blank peer.  If
  * VOLUME does not exist, removes its records.
  */

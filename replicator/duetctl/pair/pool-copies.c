@@ -342,14 +342,15 @@ pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
   add_spares (pair, pool, losses);
   for (size_t i = 0; i < volumes.count; i++) {
     const char *name = volumes.list[i].name;
+    const char *generation = lists_get (progress->generations, name);
     uint64_t lost_bytes = ignores_blocks
       ? UINT64_MAX
-      : number_at (progress->unreadable, name);
+      : lists_get_count (progress->unreadable, name);
 
     if (pool_copies_is_stored_in (mount, &volumes.list[i]))
       json_object_set_new (losses, name,
                            find_loss (&volumes.list[i], pool,
-                                      text_at (progress->generations, name),
+                                      generation != NULL ? generation : "",
                                       lost_bytes, answers, &record));
   }
   return losses;

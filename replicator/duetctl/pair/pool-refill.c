@@ -23,21 +23,21 @@ pool_refill_start (const struct volumes *volumes)
 
   for (size_t i = 0; i < volumes->count; i++) {
     const char *name = volumes->list[i].name;
-    json_auto_t *status = volume_ask_status (name, volumes->list[i].conf);
+    AUTO (node_status,
+          status) = volume_ask_status_typed (name, volumes->list[i].conf);
 
     if (nodes_is_enabled (name))
       done &= pool_prepare_unit (name) &&
-        units_run_job (node_state_of (status).state == STATE_FAILED ? "restart"
-                                                                    : "start",
+        units_run_job (status.state.state == STATE_FAILED ? "restart" : "start",
                        "duet", name);
   }
   return done;
 }
 
 struct refill {
-  const json_t *lost;
-  json_t *active_ms; /* by name: when the node was last receiving */
-  json_t *ended;     /* by name: true if the copy is complete */
+  struct strings lost;
+  struct counts active_ms; /* by name: when the node was last receiving */
+  struct flags ended;      /* by name: true if the copy is complete */
   bool lacks_room;
   struct progress progress;
 };
@@ -55,64 +55,64 @@ promote_peer (const struct volume *volume)
 }
 
 static void
-end_volume (struct refill *refill, const char *name, const json_t *status,
-            bool is_complete)
+end_volume (struct refill *refill, const char *name,
+            const struct node_status *status, bool is_complete)
 {
   terminal_clear_line ();
   if (is_complete)
     printf ("%s: both copies are in sync, with all snapshots\n", name);
-  else if (node_state_of (status).is_in_sync)
+  else if (status->state.is_in_sync)
     complain ("%s is not refilled: some snapshots do not arrive (%s).  For the "
               "cause, run: duetctl status %s",
-              name, node_details_snapshots (status).single_names, name);
+              name, status->snapshots.single_names, name);
   else
     complain ("%s is not refilled: %s.", name,
-              status != NULL ? node_details_of (status).reason
+              status->exists ? status->reason_text
                              : "its node does not answer");
-  json_object_set_new (refill->ended, name, json_boolean (is_complete));
+  flags_put (&refill->ended, name, is_complete);
 }
 
 /* Returns the bytes that the volume of STATUS still has to get. */
 static uint64_t
-bytes_left (const json_t *status)
+bytes_left (const struct node_status *status)
 {
   uint64_t done, total;
 
-  if (format_get_resync (status, &done, &total))
+  if (node_status_resync (status, &done, &total))
     return total - done;
-  return node_state_of (status).is_in_sync
-    ? 0
-    : node_details_of (status).size_bytes;
+  return status->state.is_in_sync ? 0 : status->size_bytes;
 }
 
 static void
 poll_volume (struct refill *refill, const struct volume *volume)
 {
   const char *name = volume->name;
-  json_auto_t *status = volume_ask_status (name, volume->conf);
-  const struct node_state node = node_state_of (status);
-  bool is_active = node_details_snapshots (status).receiving != NULL ||
+  AUTO (node_status, status) = volume_ask_status_typed (name, volume->conf);
+  const struct node_state node = status.state;
+  bool is_active = status.snapshots.receiving != NULL ||
     (node.state == STATE_SYNCING && node.is_connected);
   uint64_t stall_ms = node.is_in_sync && refill->lacks_room ? FULL_STALL_MS
                                                             : STALL_MS;
-  bool lacks_room = format_has_reason (status, REASON_DATA_NO_SPACE) ||
-    format_has_reason (status, REASON_METADATA_FULL);
+  bool lacks_room = status.reason == REASON_DATA_NO_SPACE ||
+    status.reason == REASON_METADATA_FULL;
 
-  refill->progress.total_bytes += node_details_of (status).size_bytes;
-  if (has_key (refill->ended, name))
+  refill->progress.total_bytes += status.size_bytes;
+  if (vector_find (refill->ended, key, name) != NULL)
     return;
-  refill->progress.left_bytes += bytes_left (status);
-  if (is_active || !has_key (refill->active_ms, name))
-    set_number (refill->active_ms, name, clock_ms ());
-  if (format_has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN) &&
+  refill->progress.left_bytes += bytes_left (&status);
+  uint64_t *active_ms = lists_count (&refill->active_ms, name, clock_ms ());
+
+  if (is_active)
+    *active_ms = clock_ms ();
+  if (status.reason == REASON_BLANK_HERE_NOT_CHOSEN &&
       conf_find (volume->conf, "etcd") == NULL)
     promote_peer (volume);
   if (await_two_copies (&node))
-    end_volume (refill, name, status, true);
-  else if (lacks_room || format_has_reason (status, REASON_VOLUME_LOST) ||
-           clock_ms () > number_at (refill->active_ms, name) + stall_ms) {
+    end_volume (refill, name, &status, true);
+  else if (lacks_room || status.reason == REASON_VOLUME_LOST ||
+           clock_ms () > *active_ms + stall_ms) {
     refill->lacks_room |= lacks_room;
-    end_volume (refill, name, status, false);
+    end_volume (refill, name, &status, false);
   }
 }
 
@@ -137,9 +137,9 @@ poll_pool (struct refill *refill, const struct volume_conf *pair,
         !nodes_is_enabled (name))
       continue;
     poll_volume (refill, &volumes.list[i]);
-    waits |= !has_key (refill->ended, name);
-    has_failed |= !is_true (refill->ended, name) &&
-      !list_has_text (refill->lost, name);
+    waits |= vector_find (refill->ended, key, name) == NULL;
+    has_failed |= !flags_is_set (refill->ended, name) &&
+      !lists_has_text (refill->lost, name);
   }
   if (waits || !has_failed)
     return waits ? -1 : EXIT_OK;
@@ -148,12 +148,9 @@ poll_pool (struct refill *refill, const struct volume_conf *pair,
 
 int
 pool_refill_await (const struct volume_conf *pair, const char *pool,
-                   const json_t *lost)
+                   struct strings lost)
 {
-  json_auto_t *active_ms = json_object (), *ended = json_object ();
-  struct refill refill = { .lost = lost,
-                           .active_ms = active_ms,
-                           .ended = ended };
+  struct refill refill = { .lost = lost };
   int status;
 
   printf ("pool %s: the nodes refill the new disk.\n", pool);
@@ -167,5 +164,7 @@ pool_refill_await (const struct volume_conf *pair, const char *pool,
     run_sleep_ms (POLL_MS);
   }
   terminal_clear_line ();
+  counts_clear (&refill.active_ms);
+  flags_clear (&refill.ended);
   return status != -1 ? status : EXIT_TIMEOUT;
 }

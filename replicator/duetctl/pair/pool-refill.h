@@ -11,11 +11,11 @@
  */
 bool pool_refill_start (const struct volumes *volumes);
 /* Shows the progress until each copy in POOL is in sync, with its snapshots.
- * A volume in the array LOST may stay without.  Returns the exit status, or
+ * A volume in LOST may stay without.  Returns the exit status, or
  * POOL_REFILL_NO_ROOM.
  */
 enum { POOL_REFILL_NO_ROOM = -2 };
 int pool_refill_await (const struct volume_conf *pair, const char *pool,
-                       const json_t *lost);
+                       struct strings lost);
 
 #endif /* DUET_DUETCTL_POOL_REFILL_H */

@@ -8,43 +8,46 @@
 #include "base/fileio.h"
 #include "pair.h"
 
-json_t *
-records_read (const char *prefix, const char *host)
+bool
+records_read (const char *prefix, const char *host, struct pairs *records)
 {
   CLEANUP_FREE char *path = format_text ("%s%s", prefix, host);
-  json_auto_t *records = json_object ();
   FILE *file = fopen (path, "re");
   char line[LINE_MAX];
 
   if (file == NULL)
-    return errno == ENOENT ? json_object () : NULL;
+    return errno == ENOENT;
   while (fgets (line, sizeof line, file) != NULL) {
-    json_t *record = text_json (textfile_trim (line));
+    CLEANUP_FREE char *record = lists_copy_text (textfile_trim (line));
+    const char *volume = strtok (line, " \n");
 
-    json_object_set_new (records, strtok (line, " \n"), record);
+    if (volume != NULL)
+      lists_set (records, volume, record);
   }
   bool is_complete = !ferror (file);
   fclose (file);
-  return is_complete ? json_incref (records) : NULL;
+  if (!is_complete)
+    pairs_clear (records);
+  return is_complete;
 }
 
 int
 records_set (const char *prefix, const char *host, const char *volume,
              const char *record)
 {
-  json_auto_t *records = records_read (prefix, host);
+  AUTO (pairs, records) = {};
+  bool is_read = records_read (prefix, host, &records);
+  const char *old = lists_get (records, volume);
   CLEANUP_FREE char *path = format_text ("%s%s", prefix, host);
   CLEANUP_FREE char *text = format_text ("%s", "");
 
-  if (records != NULL && text_is (records, volume, record))
+  if (is_read && strcmp (old != NULL ? old : "", record) == 0)
     return EXIT_OK;
-
-  bool is_set = json_object_set_new (records, volume, text_json (record)) == 0;
-  object_foreach (name, line, records)
-    if (json_string_length (line) > 0)
-      format_append (&text, "%s\n", json_string_value (line));
+  lists_set (&records, volume, record[0] != '\0' ? record : NULL);
+  vector_foreach (one, records)
+    format_append (&text, "%s\n", one->value);
   /* The file system of Proxmox VE refuses any other mode. */
-  if (is_set && fileio_replace (path, text, 0640, FILEIO_OWN_GROUP) == 0)
+  if (is_read && fileio_replace (path, text, 0640, FILEIO_OWN_GROUP) == 0)
     return EXIT_OK;
   complain ("%s: %s cannot be updated: %s.  Check the cluster's quorum.",
             volume, path, strerror (errno));

@@ -25,6 +25,7 @@
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 #include "exportname.h"
+#include "health/node-findings.h"
 #include "net/socketfile.h"
 #include "pair.h"
 
@@ -52,7 +53,7 @@ struct takeover {
   bool is_refresh;
   bool is_pool_missing; /* so the node of this host does not run */
   /* Set by examine: */
-  json_t *status;                                /* of the node on this host */
+  struct node_status status;                     /* of the node on this host */
   char own_record[RECORD], other_record[RECORD]; /* "": none */
   bool has_quorum, is_connected, is_free, is_held_here, is_held_there;
   bool is_outdated; /* according to the other host's record */
@@ -95,26 +96,28 @@ is_outdated (const struct takeover *takeover)
      !has_generation (takeover->name, takeover->conf, generation));
 }
 
-/* Returns the record that this host needs now, or NULL for none. */
-static json_t *
+/* Returns the record that this host needs now, or NULL for none.  The caller
+ * frees it.
+ */
+static char *
 own_record (const struct takeover *takeover)
 {
   const char *old = takeover->own_record;
-  struct node_details node = node_details_of (takeover->status);
-  size_t members = node_state_of (takeover->status).members;
-  bool is_newer = takeover->request->writing || node.may_have_written_alone ||
+  const struct node_status *node = &takeover->status;
+  size_t members = node->state.members;
+  bool is_newer = takeover->request->writing || node->may_have_written_alone ||
     (old[0] != '\0' && takeover->is_held_here);
 
-  if (members > 1 || node_state_of (takeover->status).state == STATE_SYNCING)
+  if (members > 1 || takeover->status.state.state == STATE_SYNCING)
     return NULL;
   /* If this copy is lost and has no members, the other one stays outdated. */
   if (members == 0 ||
-      (node_state_of (takeover->status).state != STATE_SOLO && !node.overrules))
-    return old[0] != '\0' ? text_json (old) : NULL;
+      (takeover->status.state.state != STATE_SOLO && !node->overrules))
+    return old[0] != '\0' ? lists_copy_text (old) : NULL;
   if (!is_newer)
     return NULL;
-  return json_sprintf ("%s %s %s", takeover->name, node.volume_id,
-                       node.generation_id);
+  return format_text ("%s %s %s", takeover->name, node->volume_id,
+                      node->generation.id);
 }
 
 /* --------------------------------------------------------------- decision */
@@ -135,7 +138,7 @@ refuse (struct takeover *takeover, const char *cause, const char *format, ...)
 static enum action
 use_own_copy (const struct takeover *takeover)
 {
-  bool serves = node_state_of (takeover->status).is_ready;
+  bool serves = takeover->status.state.is_ready;
 
   if (takeover->request->other == OTHER_FENCED && !takeover->is_connected &&
       (!serves || takeover->is_held_there))
@@ -152,9 +155,8 @@ decide_diverged (struct takeover *takeover)
                    "outdated.  Run the guest on %s, or give up this copy: "
                    "duetctl discard %s",
                    takeover->other_name, takeover->name);
-  if (node_state_of (takeover->status).is_ready &&
-      (node_details_of (takeover->status).overrules ||
-       takeover->own_record[0] != '\0'))
+  if (takeover->status.state.is_ready &&
+      (takeover->status.overrules || takeover->own_record[0] != '\0'))
     return use_own_copy (takeover);
   return refuse (takeover, "diverged",
                  "the copies have diverged, and the cluster does not know "
@@ -171,8 +173,7 @@ decide_diverged (struct takeover *takeover)
 static bool
 may_take_without_link (const struct takeover *takeover)
 {
-  return takeover->request->writing &&
-    node_details_of (takeover->status).is_exclusive &&
+  return takeover->request->writing && takeover->status.is_exclusive &&
     (takeover->is_held_here || takeover->is_free);
 }
 
@@ -185,11 +186,11 @@ decide_disconnected (struct takeover *takeover)
 {
   const char *records = takeover->request->records;
   const char *other = takeover->other_name;
-  bool serves = node_state_of (takeover->status).is_ready;
+  bool serves = takeover->status.state.is_ready;
   /* If the other host has lost the newer copy, the link is not the cause. */
   bool is_online = takeover->request->other == OTHER_ONLINE &&
     !(takeover->is_outdated &&
-      format_has_reason (takeover->status, REASON_BLANK_THERE_NOT_CHOSEN));
+      takeover->status.reason == REASON_BLANK_THERE_NOT_CHOSEN);
 
   if (!serves && is_online && !may_take_without_link (takeover))
     return refuse (takeover, "link",
@@ -217,26 +218,26 @@ static enum action
 decide (struct takeover *takeover)
 {
   const char *other = takeover->other_name;
-  bool has_failed = node_state_of (takeover->status).state == STATE_FAILED;
-  bool has_diverged = node_state_of (takeover->status).state == STATE_DIVERGED;
+  bool has_failed = takeover->status.state.state == STATE_FAILED;
+  bool has_diverged = takeover->status.state.state == STATE_DIVERGED;
 
   if (has_failed && takeover->request->need != NEED_DATA)
     return refuse (takeover, "unusable",
                    "the copy of this host is unusable (%s).  Repair it, or "
                    "move the guest to %s.",
-                   node_details_of (takeover->status).reason, other);
+                   takeover->status.reason_text, other);
   /* Connected nodes know which copy is current.  If this copy is being resynced
    * or has failed, the proxy uses the other host's node.
    */
   if ((takeover->is_connected && !has_diverged) ||
       (has_failed && takeover->request->other == OTHER_ONLINE))
     return ACTION_NONE;
-  if (has_failed || node_state_of (takeover->status).state == STATE_SYNCING)
+  if (has_failed || takeover->status.state.state == STATE_SYNCING)
     return refuse (takeover, "unusable",
                    "the copy of this host is unusable (%s), and there is no "
                    "connection to %s.  Start %s, or repair the replication "
                    "link.",
-                   node_details_of (takeover->status).reason, other, other);
+                   takeover->status.reason_text, other, other);
   if (!takeover->has_quorum)
     return refuse (takeover, "no-quorum",
                    "there is no connection to %s or the copies have diverged, "
@@ -252,12 +253,12 @@ read_record (struct takeover *takeover, const char *host, const char *given,
              char record[RECORD])
 {
   const char *prefix = takeover->request->records;
-  json_auto_t *all = prefix != NULL ? records_read (prefix, host)
-                                    : json_object ();
+  AUTO (pairs, all) = {};
 
-  takeover->has_quorum &= all != NULL;
-  snprintf (record, RECORD, "%s",
-            given != NULL ? given : text_at (all, takeover->name));
+  takeover->has_quorum &= prefix == NULL || records_read (prefix, host, &all);
+  const char *found = given != NULL ? given : lists_get (all, takeover->name);
+
+  snprintf (record, RECORD, "%s", found != NULL ? found : "");
 }
 
 static bool
@@ -288,6 +289,19 @@ decide_without_pool (struct takeover *takeover)
   return ACTION_NONE;
 }
 
+/* With --json, this status has only one key. */
+static struct node_status
+describe_missing_node (const struct takeover *takeover)
+{
+  struct node_status status = {};
+  bool is_exclusive = take_is_exclusive (takeover->conf, &status);
+
+  schema_read (AS (node_status, &status),
+               is_exclusive ? "{\"exclusive\": true}"
+                            : "{\"exclusive\": false}");
+  return status;
+}
+
 /* Queries the node, reads the records, and decides. */
 static int
 examine (struct takeover *takeover)
@@ -296,14 +310,15 @@ examine (struct takeover *takeover)
   const char *holder;
   int status = EXIT_OK;
 
-  json_decref (takeover->status);
+  node_status_clear (&takeover->status);
   takeover->status = takeover->is_pool_missing
-    ? json_pack ("{s:b}", "exclusive", take_is_exclusive (takeover->conf, NULL))
-    : ask_for_status (takeover->socket, &status);
-  holder = node_details_of (takeover->status).holder;
-  takeover->is_connected = node_state_of (takeover->status).is_connected;
+    ? describe_missing_node (takeover)
+    : ask_for_status_typed (takeover->socket, &status);
+  holder = takeover->status.holder.host;
+  takeover->is_connected = takeover->status.state.is_connected;
   takeover->is_free = holder[0] == '\0';
-  takeover->is_held_here = take_is_held_here (takeover->conf, takeover->status);
+  takeover->is_held_here = take_is_held_here (takeover->conf,
+                                              &takeover->status);
   takeover->is_held_there = names_is_holder (takeover->other_name, holder);
   takeover->has_quorum = !request->no_quorum;
   read_record (takeover, takeover->own_name, request->own_record,
@@ -348,14 +363,16 @@ examine_patiently (struct takeover *takeover)
   while ((status = examine (takeover)) == EXIT_OK &&
          (takeover->request->records != NULL || !is_online) &&
          clock_ms () < until_ms &&
-         node_state_of (takeover->status).state != STATE_FAILED &&
+         takeover->status.state.state != STATE_FAILED &&
          !takeover->is_pool_missing &&
          (is_online ? takeover->action != ACTION_NONE : takeover->is_connected))
     run_sleep_ms (POLL_MS);
   if (status != EXIT_OK || is_online || !takeover->is_connected)
     return status;
   /* The node may need longer to notice, so only a frame refutes the cluster. */
-  json_decref (present_status (takeover->socket, &status));
+  AUTO (node_status, confirmed) = present_status_typed (takeover->socket,
+                                                        &status);
+
   return status == EXIT_OK ? examine (takeover) : status;
 }
 
@@ -368,7 +385,7 @@ static int
 store_records (const struct takeover *takeover, bool takes_over)
 {
   const char *prefix = takeover->request->records, *name = takeover->name;
-  json_auto_t *record = own_record (takeover);
+  CLEANUP_FREE char *record = own_record (takeover);
   int status;
 
   if (takes_over)
@@ -379,8 +396,7 @@ store_records (const struct takeover *takeover, bool takes_over)
     return records_set (prefix, takeover->own_name, name, "");
   if (takeover->is_outdated)
     return EXIT_OK;
-  status = records_set (prefix, takeover->own_name, name,
-                        json_string_value (record));
+  status = records_set (prefix, takeover->own_name, name, record);
   /* A node remembers only its last generations, so an obsolete record of a
    * failed host would count again later.
    */
@@ -394,8 +410,7 @@ static bool
 is_taking_over (const struct takeover *takeover)
 {
   return strcmp (takeover->own_record, takeover->name) == 0 &&
-    !takeover->is_connected &&
-    node_state_of (takeover->status).state == STATE_CANDIDATE;
+    !takeover->is_connected && takeover->status.state.state == STATE_CANDIDATE;
 }
 
 /* Examines the volume again, and stores its records.  A healthy volume, or a
@@ -409,8 +424,7 @@ update (struct takeover *takeover, bool takes_over)
 
   if (status != EXIT_OK || takeover->request->records == NULL ||
       takeover->request->no_quorum || takeover->is_pool_missing ||
-      (node_state_of (takeover->status).is_in_sync &&
-       takeover->own_record[0] == '\0'))
+      (takeover->status.state.is_in_sync && takeover->own_record[0] == '\0'))
     return status;
   lock = task_lock (RECORDS_LOCK, false);
   status = lock != -1 ? examine (takeover) : EXIT_REFUSED;
@@ -449,10 +463,7 @@ check_unused_there (const struct takeover *takeover)
 static int
 promote (const struct takeover *takeover)
 {
-  int status;
-
-  json_decref (ask_promote (takeover->socket, false, &status));
-  return status;
+  return ask_promote_typed (takeover->socket, false, NO_STRUCT);
 }
 
 /* Makes this host the holder, or lets its node serve alone. */
@@ -460,8 +471,7 @@ static int
 take (struct takeover *takeover)
 {
   struct export_description holder;
-  int status = takeover->action != ACTION_NONE &&
-      !node_details_of (takeover->status).is_exclusive
+  int status = takeover->action != ACTION_NONE && !takeover->status.is_exclusive
     ? promote (takeover)
     : take_ask (takeover->name,
                 takeover->action == ACTION_FENCE ? EXPORTNAME_FENCE
@@ -508,14 +518,14 @@ carry_out (struct takeover *takeover)
     status = update (takeover, false);
   if (status == EXIT_OK && takeover->cause == NULL &&
       request->need == NEED_PRIMARY)
-    status = switchover_here (takeover->socket, takeover->status);
+    status = switchover_here_typed (takeover->socket, &takeover->status.state);
   return status;
 }
 
 /* Returns the problems that leave the data with fewer than two copies.  Nodes
  * that have just started or changed roles get a moment to resolve them.
  */
-static json_t *
+static struct findings
 find_problems (const struct takeover *takeover)
 {
   /* Only the first two concern a snapshot. */
@@ -524,17 +534,17 @@ find_problems (const struct takeover *takeover)
                                        PROBLEM_DIFFERENT, PROBLEM_UNREADABLE };
   const struct takeover_request *request = takeover->request;
   size_t count = request->snapshot != NULL ? 2 : sizeof kinds / sizeof *kinds;
-  CLEANUP_FINDINGS struct findings found = { NULL };
+  struct findings found = { NULL };
   char why[POOL_WHY];
 
   if (is_pool_down (takeover, why)) {
     findings_note (&found, FINDING_DEGRADED, why);
-    return findings_json (&found);
+    return found;
   }
   for (uint64_t until_ms = clock_ms () + PROBLEM_MS;; run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = ask_status_quietly (takeover->socket);
-    CLEANUP_FINDINGS struct findings all = status != NULL
-      ? findings_json_parse_node (status)
+    AUTO (node_status, status) = ask_status_quietly_typed (takeover->socket);
+    CLEANUP_FINDINGS struct findings all = status.exists
+      ? node_findings_list (&status)
       : (struct findings){ NULL };
 
     findings_free (&found);
@@ -543,7 +553,7 @@ find_problems (const struct takeover *takeover)
         findings_add (&found, findings_find (&all, kinds[i], NULL), "");
     if (found.first == NULL || request->other != OTHER_ONLINE ||
         clock_ms () > until_ms)
-      return findings_json (&found);
+      return found;
   }
 }
 
@@ -580,7 +590,7 @@ begin (struct takeover *takeover)
 static int
 end (struct takeover *takeover, int status)
 {
-  json_decref (takeover->status);
+  node_status_clear (&takeover->status);
   free (takeover->socket);
   conf_free (takeover->conf);
   return status;
@@ -608,7 +618,7 @@ make_usable (struct takeover *takeover)
 
 int
 takeover_run (const struct takeover_request *request, const char *volume,
-              json_t **result)
+              struct takeover_result *result)
 {
   struct takeover takeover = { .request = request, .name = volume };
   int status = begin (&takeover);
@@ -617,14 +627,20 @@ takeover_run (const struct takeover_request *request, const char *volume,
     await_node (&takeover);
     status = make_usable (&takeover);
   }
-  if (status == EXIT_OK && result != NULL)
-    *result = json_pack (
-      "{s:s, s:s?, s:o?, s:b, s:o?, s:O?, s:o}", "action",
-      action_names[takeover.action], "cause", takeover.cause, "message",
-      takeover.cause != NULL ? text_json (takeover.message) : NULL, "outdated",
-      (int) takeover.is_outdated, "record", own_record (&takeover), "status",
-      takeover.status, "problems",
-      request->dry_run ? json_array () : find_problems (&takeover));
+  if (status == EXIT_OK && result != NULL) {
+    *result = (struct takeover_result){
+      .exists = true,
+      .action = lists_copy_text (action_names[takeover.action]),
+      .cause = lists_copy_text (takeover.cause),
+      .message = takeover.cause != NULL ? lists_copy_text (takeover.message)
+                                        : NULL,
+      .is_outdated = takeover.is_outdated,
+      .record = own_record (&takeover),
+      .problems = request->dry_run ? (struct findings){}
+                                   : find_problems (&takeover),
+    };
+    node_status_set (&result->status, &takeover.status);
+  }
   return end (&takeover, status);
 }
 
@@ -662,17 +678,17 @@ takeover_refresh (const struct takeover_request *request,
   complain_collect (true);
   if ((status = begin (&takeover)) == EXIT_OK)
     status = update (&takeover, false);
-  json_auto_t *error = complain_take ();
+  CLEANUP_FREE char *error = complain_take_typed ();
   complain_collect (false);
-  if (takeover.status == NULL)
+  if (!takeover.status.exists)
     status = EXIT_OK;
   else if (status != EXIT_OK)
-    complain ("%s", json_string_value (error));
+    complain ("%s", error);
   /* Beside a blank peer, a node waits for a client to confirm that its copy is
    * current.  A stopped guest is no client, so the records confirm it.
    */
   else if (takeover.has_quorum && !takeover.is_outdated &&
-           format_has_reason (takeover.status, REASON_BLANK_THERE_NOT_CHOSEN))
+           takeover.status.reason == REASON_BLANK_THERE_NOT_CHOSEN)
     status = promote (&takeover);
   return end (&takeover, status);
 }

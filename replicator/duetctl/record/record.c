@@ -1,120 +1,142 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * record.c: converts the record of the pair from and to JSON, and reads the
- * record and the id of this machine.
+ * record.c: converts the record of the pair from and to its file, and reads
+ * the record and the id of this machine.
  */
 #include <strings.h>
 
 #include "duetctl/output/output.h"
 #include "record.h"
 
-static const char *
-text_or_empty (const json_t *json)
-{
-  return json_is_string (json) ? json_string_value (json) : "";
-}
+#define ALWAYS .always = true
+
+#define SELF record_file_host
+static SCHEMA_STRUCT (record_file_host, OBJECT, FIELD_ID (id, "id", ALWAYS),
+                      FIELD (name, "name", ALWAYS),
+                      FIELD_OF (strings, addresses, "addresses", ALWAYS),
+                      FIELD (ssh_address, "ssh_address", ALWAYS),
+                      FIELD (ssh_port, "ssh_port", ALWAYS),
+                      FIELD_ID (login, "login", ALWAYS),
+                      FIELD_OF (strings, secrets, "secrets"),
+                      FIELD (may_log_in, "may_log_in"),
+                      FIELD_UNKNOWN (unknown));
+#undef SELF
+#define SELF record_file_volume
+static SCHEMA_STRUCT (record_file_volume, OBJECT, FIELD_ID (id, "id", ALWAYS),
+                      FIELD (name, "name", ALWAYS), FIELD_UNKNOWN (unknown));
+#undef SELF
+static SCHEMA_VECTOR (record_file_hosts, LIST, record_file_host);
+static SCHEMA_VECTOR (record_file_volumes, LIST, record_file_volume);
+#define SELF record_file
+SCHEMA_STRUCT (record_file, OBJECT, FIELD (format, "format", ALWAYS),
+               FIELD_ID (id, "id", ALWAYS),
+               FIELD (revision, "revision", ALWAYS),
+               FIELD_OF (record_file_hosts, hosts, "hosts", ALWAYS),
+               FIELD_OF (record_file_hosts, retired, "retired", ALWAYS),
+               FIELD_ID (key, "key", ALWAYS),
+               FIELD_ID (witness, "witness", .or_null = true),
+               FIELD_OF (record_file_volumes, volumes, "volumes", ALWAYS),
+               FIELD_UNKNOWN (unknown));
+#undef SELF
 
 static size_t
-parse_hosts (const json_t *list, struct record_host *hosts, size_t most)
+parse_hosts (struct record_file_hosts list, struct record_host *hosts,
+             size_t most)
 {
-  size_t count = json_array_size (list) < most ? json_array_size (list) : most;
+  size_t count = list.count < most ? list.count : most;
 
   for (size_t i = 0; i < count; i++) {
-    const json_t *json = json_array_get (list, i);
+    const struct record_file_host *host = &list.at[i];
 
     hosts[i] = (struct record_host){
-      .id = id_at (json, "id"),
-      .name = text_at (json, "name"),
-      .ssh_address = text_at (json, "ssh_address"),
-      .ssh_port = (unsigned) number_at (json, "ssh_port"),
-      .login = id_at (json, "login"),
-      .may_log_in = is_true (json, "may_log_in"),
+      .id = host->id,
+      .name = host->name,
+      .ssh_address = host->ssh_address,
+      .ssh_port = (unsigned) host->ssh_port,
+      .login = host->login,
+      .may_log_in = host->may_log_in,
     };
-    list_foreach (one, json_object_get (json, "addresses"))
-      if (one_i < HOST_ADDRESSES)
-        hosts[i].addresses[one_i] = text_or_empty (one);
-    list_foreach (one, json_object_get (json, "secrets"))
-      if (one_i < SECRETS)
-        hosts[i].secrets[one_i] = strtoull (text_or_empty (one), NULL, 16);
+    for (size_t j = 0; j < host->addresses.count && j < HOST_ADDRESSES; j++)
+      hosts[i].addresses[j] = host->addresses.at[j];
+    for (size_t j = 0; j < host->secrets.count && j < SECRETS; j++)
+      hosts[i].secrets[j] = strtoull (host->secrets.at[j], NULL, 16);
   }
   return count;
 }
 
 bool
-record_parse (const json_t *json, struct record *record)
+record_parse (const struct record_file *file, struct record *record)
 {
-  const json_t *volumes = json_object_get (json, "volumes");
-
   *record = (struct record){ .id = 0 };
-  if (number_at (json, "format") != 1 || id_at (json, "id") == 0)
+  if (file->format != 1 || file->id == 0)
     return false;
-  record->id = id_at (json, "id");
-  record->revision = number_at (json, "revision");
-  record->key = id_at (json, "key");
-  record->witness = id_at (json, "witness");
-  record->host_count = parse_hosts (json_object_get (json, "hosts"),
-                                    record->hosts, HOSTS_MAX);
-  record->retired_count = parse_hosts (json_object_get (json, "retired"),
-                                       record->retired, RETIRED_MAX);
-  record->volumes = calloc (json_array_size (volumes) + 1,
-                            sizeof *record->volumes);
+  record->id = file->id;
+  record->revision = file->revision;
+  record->key = file->key;
+  record->witness = file->witness;
+  record->host_count = parse_hosts (file->hosts, record->hosts, HOSTS_MAX);
+  record->retired_count = parse_hosts (file->retired, record->retired,
+                                       RETIRED_MAX);
+  record->volumes = calloc (file->volumes.count + 1, sizeof *record->volumes);
   if (record->volumes == NULL)
     abort ();
-  list_foreach (one, volumes)
+  vector_foreach (one, file->volumes)
     record->volumes[record->volume_count++] = (struct record_volume){
-      id_at (one, "id"), text_at (one, "name")
+      one->id, one->name
     };
   return true;
 }
 
-static json_t *
-hosts_json (const struct record_host *hosts, size_t count, bool are_retired)
+static struct record_file_hosts
+copy_hosts (const struct record_host *hosts, size_t count, bool are_retired)
 {
-  json_t *list = json_array ();
+  struct record_file_hosts list = {};
 
   for (const struct record_host *host = hosts; host < hosts + count; host++) {
-    json_t *json = json_pack (
-      "{s:o, s:s, s:[], s:s, s:i, s:o}", "id", id_json (host->id), "name",
-      host->name, "addresses", "ssh_address", host->ssh_address, "ssh_port",
-      (int) host->ssh_port, "login", id_json (host->login));
+    struct record_file_host copy = {
+      .id = host->id,
+      .name = lists_copy_text (host->name),
+      .ssh_address = lists_copy_text (host->ssh_address),
+      .ssh_port = host->ssh_port,
+      .login = host->login,
+      .may_log_in = host->may_log_in,
+    };
 
     for (size_t i = 0; i < HOST_ADDRESSES && host->addresses[i] != NULL; i++)
-      json_array_append_new (json_object_get (json, "addresses"),
-                             json_string (host->addresses[i]));
+      lists_add_text (&copy.addresses, "%s", host->addresses[i]);
     for (size_t i = 0; i < SECRETS && are_retired; i++)
-      json_array_append_new (child_at (json, "secrets", json_array ()),
-                             id_json (host->secrets[i]));
-    if (host->may_log_in)
-      json_object_set_new (json, "may_log_in", json_true ());
-    json_array_append_new (list, json);
+      lists_add_text (&copy.secrets, "%016" PRIx64, host->secrets[i]);
+    vector_add (&list, copy);
   }
   return list;
 }
 
-json_t *
-record_json (const struct record *record)
+struct record_file
+record_to_file (const struct record *record)
 {
-  json_t *volumes = json_array ();
+  struct record_file file = {
+    .format = 1,
+    .id = record->id,
+    .revision = record->revision,
+    .key = record->key,
+    .witness = record->witness,
+    .hosts = copy_hosts (record->hosts, record->host_count, false),
+    .retired = copy_hosts (record->retired, record->retired_count, true),
+  };
 
   for (size_t i = 0; i < record->volume_count; i++)
-    json_array_append_new (volumes,
-                           json_pack ("{s:o, s:s}", "id",
-                                      id_json (record->volumes[i].id), "name",
-                                      record->volumes[i].name));
-  return json_pack (
-    "{s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "format", 1, "id",
-    id_json (record->id), "revision", number_json (record->revision), "hosts",
-    hosts_json (record->hosts, record->host_count, false), "retired",
-    hosts_json (record->retired, record->retired_count, true), "key",
-    id_json (record->key), "witness", id_or_null_json (record->witness),
-    "volumes", volumes);
+    vector_add (&file.volumes,
+                (struct record_file_volume){
+                  .id = record->volumes[i].id,
+                  .name = lists_copy_text (record->volumes[i].name) });
+  return file;
 }
 
 /* ------------------------------------------------------------ this machine */
 
 static struct {
   bool is_read;
-  json_t *json;
+  struct record_file file;
   struct record record;
 } stored;
 
@@ -126,8 +148,8 @@ record_stored (void)
 
   /* A pair that was taken apart by hand may have left its record. */
   if (!stored.is_read && pair != NULL && access (pair, F_OK) == 0) {
-    stored.json = json_load_file (path, 0, NULL);
-    record_parse (stored.json, &stored.record);
+    schema_read_file (AS (record_file, &stored.file), path);
+    record_parse (&stored.file, &stored.record);
   }
   stored.is_read = true;
   return &stored.record;
@@ -136,7 +158,7 @@ record_stored (void)
 void
 record_forget (void)
 {
-  json_decref (stored.json);
+  record_file_clear (&stored.file);
   free (stored.record.volumes);
   memset (&stored, 0, sizeof stored);
 }

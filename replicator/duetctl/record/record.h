@@ -4,14 +4,12 @@
  * their ids which hosts and volumes belong to the pair.  Names and addresses
  * are attributes.  Only change/ writes it; docs/disk-format.md has the format.
  *
- * No text in these structures is NULL, and none belongs to them.
+ * No text in struct record is NULL, and none belongs to it.
  */
 #ifndef DUET_DUETCTL_RECORD_H
 #define DUET_DUETCTL_RECORD_H
 
-#include <jansson.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "base/lists.h"
 
 enum { HOSTS_MAX = 8, RETIRED_MAX = 32, HOST_ADDRESSES = 5 };
 
@@ -54,11 +52,38 @@ struct record {
   uint64_t witness; /* the id of its instance; 0: none */
 };
 
-/* Fills RECORD with the content of JSON, which may be NULL.  Returns false if
- * JSON is not a record; RECORD is then empty.
+/* The record as it is stored and sent.  It owns its texts. */
+struct record_file_host {
+  uint64_t id, ssh_port, login;
+  const char *name, *ssh_address;
+  struct strings addresses, secrets;
+  bool may_log_in;
+  const char *unknown; /* keeps the keys that this release does not know */
+};
+
+struct record_file_volume {
+  uint64_t id;
+  const char *name, *unknown;
+};
+
+VECTOR (record_file_hosts, struct record_file_host);
+VECTOR (record_file_volumes, struct record_file_volume);
+
+struct record_file {
+  uint64_t format, id, revision, key, witness;
+  struct record_file_hosts hosts, retired;
+  struct record_file_volumes volumes;
+  const char *unknown;
+};
+
+SCHEMA_DECLARE (record_file);
+
+/* Fills RECORD, which borrows the texts of FILE.  Returns false if FILE is not
+ * a record; RECORD is then empty.
  */
-bool record_parse (const json_t *json, struct record *record);
-json_t *record_json (const struct record *record);
+bool record_parse (const struct record_file *file, struct record *record);
+/* The reverse.  The caller clears the result. */
+struct record_file record_to_file (const struct record *record);
 
 /* The record and the id of this machine.  They are read at the first call, and
  * again after record_forget.  A machine without an id has 0.

@@ -5,7 +5,6 @@
  */
 #include <arpa/inet.h>
 
-#include "arbiter/etcd.h"
 #include "duetctl/run/reach.h"
 #include "setup.h"
 
@@ -38,45 +37,39 @@ find_recorded (const char *name)
 }
 
 /* Returns the plain addresses of etcd's present members. */
-static json_t *
+static struct strings
 list_of_etcd (const struct volume_conf *pair)
 {
-  const char *ca = conf_value (pair, "etcd-ca");
-  json_auto_t *file = ca != NULL
-    ? conf_files_text (files_text ("%s" ETCD_MEMBERS_ENDING, ca))
-    : NULL;
-  const char *line = file != NULL ? json_string_value (file)
-                                  : conf_value (pair, "etcd");
-  json_auto_t *urls = line != NULL ? list_split (line) : NULL;
-  json_t *addresses = json_array ();
+  CLEANUP_FREE char *line = instance_get_urls (pair);
+  AUTO (strings, urls) = lists_split (line);
+  struct strings addresses = {};
   char address[CONF_HOST];
 
-  list_foreach (url, urls)
-    if ((sscanf (json_string_value (url), "https://[%255[^]]", address) == 1 ||
-         sscanf (json_string_value (url), "https://%255[^:]", address) == 1) &&
+  vector_foreach (url, urls)
+    if ((sscanf (*url, "https://[%255[^]]", address) == 1 ||
+         sscanf (*url, "https://%255[^:]", address) == 1) &&
         is_plain (address))
-      json_array_append_new (addresses, json_string (address));
+      lists_add_text (&addresses, "%s", address);
   return addresses;
 }
 
 /* ------------------------------------------------------ an edited pair.conf */
 
 static bool
-differs_from_record (const json_t *listed, const struct record_host *host)
+differs_from_record (struct strings listed, const struct record_host *host)
 {
-  json_auto_t *recorded = json_array ();
+  AUTO (strings, recorded) = {};
 
   for (size_t i = 0; i < HOST_ADDRESSES && host->addresses[i] != NULL; i++) {
     const char *address = host->addresses[i];
 
-    if (!list_has_text (listed, address) &&
+    if (!lists_has_text (listed, address) &&
         strcmp (address, host->ssh_address) != 0)
       return true;
-    json_array_append_new (recorded, json_string (address));
+    lists_add_text (&recorded, "%s", address);
   }
-  list_foreach (one, listed)
-    if (is_plain (json_string_value (one)) &&
-        !list_has_text (recorded, json_string_value (one)))
+  vector_foreach (one, listed)
+    if (is_plain (*one) && !lists_has_text (recorded, *one))
       return true;
   return false;
 }
@@ -85,20 +78,22 @@ differs_from_record (const json_t *listed, const struct record_host *host)
 bool
 addresses_are_edited (const struct volume_conf *pair)
 {
-  json_auto_t *all = json_array (), *of_etcd = list_of_etcd (pair);
+  AUTO (strings, all) = {};
+  AUTO (strings, of_etcd) = list_of_etcd (pair);
 
   if (!conf_is_cluster (pair))
     return false;
   for (int i = 0; i < pair->node_count; i++) {
     const struct record_host *host = find_recorded (pair->nodes[i].name);
-    json_auto_t *listed = list_split (pair->nodes[i].address);
+    AUTO (strings, listed) = lists_split (pair->nodes[i].address);
 
     if (host != NULL && differs_from_record (listed, host))
       return true;
-    json_array_extend (all, listed);
+    vector_foreach (one, listed)
+      lists_add_text (&all, "%s", *one);
   }
-  list_foreach (address, of_etcd)
-    if (!list_has_text (all, json_string_value (address)))
+  vector_foreach (address, of_etcd)
+    if (!lists_has_text (all, *address))
       return true;
   return false;
 }
@@ -112,17 +107,17 @@ record_of (const struct apply *apply, size_t i)
 }
 
 /* Returns the recorded addresses of member I that it no longer has. */
-static json_t *
+static struct strings
 list_former (const struct apply *apply, size_t i)
 {
   const struct machine *machine = &apply->change->facts.machines[i];
   const struct record_host *host = record_of (apply, i);
-  json_t *former = json_array ();
+  struct strings former = {};
 
   for (size_t j = 0;
        host != NULL && j < HOST_ADDRESSES && host->addresses[j] != NULL; j++)
     if (!standing_has_text (&machine->addresses, host->addresses[j]))
-      json_array_append_new (former, json_string (host->addresses[j]));
+      lists_add_text (&former, "%s", host->addresses[j]);
   return former;
 }
 
@@ -140,21 +135,21 @@ is_gone (const struct apply *apply, const char *address)
 static bool
 are_gone (const struct apply *apply)
 {
-  json_auto_t *of_etcd = list_of_etcd (apply->pair);
+  AUTO (strings, of_etcd) = list_of_etcd (apply->pair);
 
   for (size_t i = 0; i < apply->host_count; i++) {
     const struct texts *stored = &apply->change->facts.machines[i]
                                     .node_addresses;
-    json_auto_t *former = list_former (apply, i);
+    AUTO (strings, former) = list_former (apply, i);
 
-    if (json_array_size (former) > 0)
+    if (former.count > 0)
       return true;
     for (size_t j = 0; j < stored->count; j++)
       if (is_gone (apply, stored->items[j]))
         return true;
   }
-  list_foreach (address, of_etcd)
-    if (is_gone (apply, json_string_value (address)))
+  vector_foreach (address, of_etcd)
+    if (is_gone (apply, *address))
       return true;
   return false;
 }
@@ -170,25 +165,24 @@ answers_at (const struct apply *apply, const struct record_host *host,
 
   if (!reach_is_open (address, reach_ssh_port (host)))
     return false;
-  json_auto_t *id = remote_script (&target, "cat /etc/duet/host.id",
-                                   WORDS (NULL), LOGIN_MS);
+  CLEANUP_FREE char *id = remote_script_typed (&target, "cat /etc/duet/host.id",
+                                               WORDS (NULL), LOGIN_MS);
 
-  return id != NULL && strtoull (json_string_value (id), NULL, 16) == host->id;
+  return id != NULL && strtoull (id, NULL, 16) == host->id;
 }
 
 static bool
 check_clones (const struct apply *apply)
 {
   for (size_t i = 0; i < apply->host_count; i++) {
-    json_auto_t *former = list_former (apply, i);
+    AUTO (strings, former) = list_former (apply, i);
 
-    list_foreach (address, former)
-      if (answers_at (apply, record_of (apply, i), json_string_value (address)))
+    vector_foreach (address, former)
+      if (answers_at (apply, record_of (apply, i), *address))
         return fail_with (false,
                           "%s still runs at %s, so the machine at %s is a "
                           "clone.  Switch the clone off, and correct %s.",
-                          apply->hosts[i].node->name,
-                          json_string_value (address),
+                          apply->hosts[i].node->name, *address,
                           apply->hosts[i].node->address, apply->pair->path);
   }
   return true;

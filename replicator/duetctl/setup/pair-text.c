@@ -18,13 +18,6 @@ static const struct setting {
   { "cache", "none" },       { 0 },
 };
 
-static void
-add_setting (struct setup *setup, const char *key, const char *value)
-{
-  json_object_set_new (setup->settings, key,
-                       json_sprintf ("%s=%s", key, value));
-}
-
 bool
 pair_text_is_own_via (const char *via)
 {
@@ -42,7 +35,7 @@ pair_text_choose (struct setup *setup)
 
   for (const struct setting *one = settings; one->key != NULL; one++)
     if (conf_find (setup->pair, one->key) == NULL)
-      add_setting (setup, one->key, one->value);
+      lists_set (&setup->settings, one->key, one->value);
   /* The record has the port of each host.  It is lost with pair.json. */
   for (size_t i = 1; i < setup->host_count; i++)
     if (strcmp (setup->hosts[i].ssh_port, port) != 0)
@@ -52,9 +45,9 @@ pair_text_choose (struct setup *setup)
     via = with_port;
   setup->sets_logins = old_via == NULL || pair_text_is_own_via (old_via);
   if (setup->sets_logins && (old_via == NULL || strcmp (old_via, via) != 0))
-    add_setting (setup, "peer-via", via);
+    lists_set (&setup->settings, "peer-via", via);
   if (setup->durability[0] != '\0')
-    add_setting (setup, "durability", setup->durability);
+    lists_set (&setup->settings, "durability", setup->durability);
 }
 
 /* Returns the node= lines, which the caller frees.  Their order is the same
@@ -107,9 +100,9 @@ pair_text_explain (const struct setup *setup)
   }
   printf ("  give %s hosts this host's %s%s",
           setup->host_count > 2 ? "all" : "both", setup->path,
-          json_object_size (setup->settings) > 0 ? ", with" : "");
-  object_foreach (key, line, setup->settings)
-    printf (" %s", json_string_value (line));
+          setup->settings.count > 0 ? ", with" : "");
+  vector_foreach (one, setup->settings)
+    printf (" %s=%s", one->key, one->value);
   printf ("\n");
 }
 
@@ -128,7 +121,7 @@ is_replaced (const struct setup *setup, const char *key)
 {
   if (strcmp (key, "flush-after") == 0 || strcmp (key, "flush-every") == 0)
     return strcmp (setup->durability, "write") == 0;
-  return json_object_get (setup->settings, key) != NULL ||
+  return lists_get (setup->settings, key) != NULL ||
     (setup->drops_via && strcmp (key, "peer-via") == 0) ||
     (setup->sets_nodes && strcmp (key, "node") == 0);
 }
@@ -156,8 +149,8 @@ pair_text_edit (const struct setup *setup, const struct volume_conf *pair,
     result = format_text (
       "# After a change, run: duetctl apply\n%s%sclients=one\n" HTTP_LINE,
       nodes, keys);
-  object_foreach (key, line, setup->settings)
-    format_append (&result, "%s\n", json_string_value (line));
+  vector_foreach (one, setup->settings)
+    format_append (&result, "%s=%s\n", one->key, one->value);
   return result;
 }
 
@@ -165,18 +158,16 @@ pair_text_edit (const struct setup *setup, const struct volume_conf *pair,
 static bool
 create_key (const char *name)
 {
-  json_auto_t *key = shared_files_new_key ("duet");
+  CLEANUP_FREE char *key = shared_files_new_key ("duet");
   CLEANUP_FREE char *path = format_text ("%s/%s", conf_folder (), name);
 
-  return files_exists (path) ||
-    conf_files_write (path, json_string_value (key));
+  return files_exists (path) || conf_files_write (path, key);
 }
 
 bool
 pair_text_create (const struct setup *setup)
 {
-  CLEANUP_FREE char *text = pair_text_edit (setup, setup->pair,
-                                            json_string_value (setup->text));
+  CLEANUP_FREE char *text = pair_text_edit (setup, setup->pair, setup->text);
 
   /* The record of an earlier pair would count again beside the new file. */
   return files_save (files_text ("%s/" RECORD_FILE, conf_folder ()), NULL) &&

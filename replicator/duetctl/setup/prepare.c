@@ -24,10 +24,9 @@ output_of (const struct setup *setup, size_t i, struct step step)
 {
   CLEANUP_FREE char *input = format_text ("%s%s", script,
                                           step.input != NULL ? step.input : "");
-  json_auto_t *output = remote_script (&setup->change.targets[i], input,
-                                       step.words, STEP_MS);
 
-  return output != NULL ? strdup (json_string_value (output)) : NULL;
+  return remote_script_typed (&setup->change.targets[i], input, step.words,
+                              STEP_MS);
 }
 
 static bool
@@ -56,9 +55,10 @@ static bool
 check_destination (const struct setup *setup, size_t i)
 {
   const struct remote_target *target = &setup->change.targets[i];
-  json_auto_t *output = remote_script (target, "id -u", WORDS (NULL), STEP_MS);
+  CLEANUP_FREE char *output = remote_script_typed (target, "id -u",
+                                                   WORDS (NULL), STEP_MS);
 
-  if (output != NULL && strcmp (json_string_value (output), "0\n") == 0)
+  if (output != NULL && strcmp (output, "0\n") == 0)
     return true;
   return fail_with (
     false,
@@ -201,14 +201,13 @@ check_login (const struct setup *setup, size_t from, size_t to)
 {
   const struct setup_host *host = &setup->hosts[to];
   unsigned port = (unsigned) strtoul (host->ssh_port, NULL, 10);
-  json_auto_t *addresses = list_split (host->addresses);
+  AUTO (strings, addresses) = lists_split (host->addresses);
 
   if (remote_test_login (&setup->change.targets[from], host->ssh_address, port))
     return true;
-  list_foreach (one, addresses)
-    if (strcmp (json_string_value (one), host->ssh_address) != 0 &&
-        remote_test_login (&setup->change.targets[from],
-                           json_string_value (one), port))
+  vector_foreach (one, addresses)
+    if (strcmp (*one, host->ssh_address) != 0 &&
+        remote_test_login (&setup->change.targets[from], *one, port))
       return true;
   return fail_with (false,
                     "%s: root cannot log in on %s (%s) with its key.  Check "

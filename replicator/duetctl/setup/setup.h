@@ -38,25 +38,26 @@ struct setup {
   struct change change;
   struct apply apply;
   enum setup_mode mode;
-  json_t *destinations;
+  struct strings destinations;
   const char *via;
   const char *network, *durability; /* empty: not given */
   char size[VALUES_TEXT];           /* the same */
   const char *pool;                 /* --from, or NULL */
   const char *witness;              /* --witness, or NULL */
   char *path;                       /* of pair.conf */
-  json_t *text;                     /* its content, or NULL */
+  char *text;                       /* its content, or NULL */
   struct volume_conf *pair;         /* the same */
   /* In the order of the change's machines. */
   struct setup_host hosts[HOSTS_MAX];
   size_t host_count;
-  size_t members;    /* for "host add": the first hosts are set up already */
-  bool sets_nodes;   /* the node= lines are written anew */
-  bool sets_logins;  /* false: the pair has its own kind of peer-via= */
-  bool drops_via;    /* the hosts cannot use plain ssh */
-  bool is_prepared;  /* the steps before "apply" have succeeded */
-  json_t *settings;  /* the lines to add to pair.conf, by key */
-  json_t *confirmed; /* as in struct apply: those that the plan has shown */
+  size_t members;   /* for "host add": the first hosts are set up already */
+  bool sets_nodes;  /* the node= lines are written anew */
+  bool sets_logins; /* false: the pair has its own kind of peer-via= */
+  bool drops_via;   /* the hosts cannot use plain ssh */
+  bool is_prepared; /* the steps before "apply" have succeeded */
+  struct pairs settings; /* to add to pair.conf */
+  struct flags
+    confirmed; /* as in struct apply: those that the plan has shown */
 };
 
 /* ------------------------------------------------------------------ setup.c */

@@ -169,24 +169,24 @@ await_peer (const struct creation *creation)
 {
   const char *name = creation->request->name;
   bool own_limit = creation->request->timeout_ms != 0;
-  json_t *status = AWAIT (.volume = name, .is_over = await_current,
-                          .limit_ms = own_limit ? AWAIT_NO_LIMIT : SERVE_MS,
-                          .obeys_timeout = true);
-  struct node_state node = node_state_of (status);
-  bool ready = await_current (&node);
+  AUTO (node_status,
+        status) = AWAIT_typed (.volume = name, .is_over = await_current,
+                               .limit_ms = own_limit ? AWAIT_NO_LIMIT
+                                                     : SERVE_MS,
+                               .obeys_timeout = true);
+  bool ready = await_current (&status.state);
 
   if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
     create_use_once (name);
-    json_decref (status);
-    status = volume_ask_status (name, NULL);
+    node_status_clear (&status);
+    status = volume_ask_status_typed (name, NULL);
   }
   if (ready && !creation->alone)
-    printf ("%s: %s: %s\n", name, format_get_text (status, "state"),
-            format_get_text (status, "reason"));
+    printf ("%s: %s: %s\n", name, format_or_dash (status.state_name),
+            format_or_dash (status.reason_text));
   else if (!ready)
     complain ("%s: its node was started and does not serve: %s.", name,
-              format_get_text (status, "reason"));
-  json_decref (status);
+              format_or_dash (status.reason_text));
   return ready ? EXIT_OK : EXIT_TIMEOUT;
 }
 
@@ -329,14 +329,20 @@ static bool
 write_task (const struct creation *creation)
 {
   const struct volume_request *request = creation->request;
-  json_auto_t *task = json_pack (
-    "{s:s, s:s?, s:s?, s:s?, s:b, s:b, s:I, s:s?}", "size", request->size,
-    "from", creation->image.path, "format", request->format, "peer_via",
-    request->peer_via, "keep", (int) request->keep, "second",
-    (int) request->second, "number", (json_int_t) request->number, "pool",
-    request->pool);
+  const struct task_creation task = {
+    .exists = true,
+    .size = request->size,
+    .from = creation->image.path,
+    .format = request->format,
+    .pool = request->pool,
+    .peer_via = request->peer_via,
+    .number = request->number,
+    .keeps = request->keep,
+    .is_second = request->second,
+  };
 
-  return task != NULL && task_write (request->name, TASK_CREATE, task);
+  return task_write_typed (request->name, TASK_CREATE,
+                           AS (task_creation, &task));
 }
 
 /* Deletes what this command has created on this node, except its task file.
@@ -686,8 +692,7 @@ finish_second (const char *name)
 int
 create_finish (const char *name)
 {
-  json_auto_t *task = task_read (name, TASK_CREATE);
-  struct task_creation begun = task_content_creation (task);
+  AUTO (task_creation, begun) = task_content_creation (name);
   struct volume_request request = {
     .name = name,
     .size = begun.size,

@@ -14,7 +14,8 @@
  * yet to delete.
  */
 static void
-add_volume (json_t *task, const struct volume_conf *conf, const char *file)
+add_volume (struct task_deletion *task, const struct volume_conf *conf,
+            const char *file)
 {
   static const char *const keys[] = { "link-port", "nbd-port", "http",
                                       "proxy-http" };
@@ -22,10 +23,9 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
 
   for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
     if (ports_of_number (conf, keys[i], 0) != 0)
-      json_array_append_new (task_content_deletion (task).ports,
-                             json_integer (ports_of_number (conf, keys[i], 0)));
+      vector_add (&task->ports, ports_of_number (conf, keys[i], 0));
   if (existing_volume_id (conf, file, id))
-    json_array_append_new (task_content_deletion (task).ids, json_string (id));
+    lists_add_text (&task->ids, "%s", id);
 }
 
 /* An interrupted create may have no VOLUME.conf yet.  Its task BEGUN then names
@@ -33,35 +33,34 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
  */
 static char *
 find_file (const char *name, const struct volume_conf *conf,
-           const json_t *begun)
+           const struct task_creation *begun)
 {
-  const char *pool = conf == NULL ? task_content_creation (begun).pool : NULL;
+  const char *pool = conf == NULL ? begun->pool : NULL;
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
 
   return pool != NULL ? volume_file_in_pool (name, pair, pool)
                       : volume_file (name, conf);
 }
 
-json_t *
+struct task_deletion
 delete_make_task (const struct volume_request *request,
                   const struct volume_conf *conf, const struct conf_node *peer)
 {
-  json_auto_t *before = task_read (request->name, TASK_DELETE);
-  json_auto_t *begun = task_read (request->name, TASK_CREATE);
-  CLEANUP_FREE char *file = find_file (request->name, conf, begun);
+  AUTO (task_deletion, old) = task_content_deletion (request->name);
+  AUTO (task_creation, begun) = task_content_creation (request->name);
+  CLEANUP_FREE char *file = find_file (request->name, conf, &begun);
   struct leftover found = {
     .is_valid = conf != NULL,
-    .is_begun = begun != NULL,
-    .keeps = task_content_creation (begun).keeps,
-    .use = begun != NULL && file != NULL ? existing_data_use (conf, file)
-                                         : USE_SERVED,
+    .is_begun = begun.exists,
+    .keeps = begun.keeps,
+    .use = begun.exists && file != NULL ? existing_data_use (conf, file)
+                                        : USE_SERVED,
   };
-  struct task_deletion old = task_content_deletion (before);
   struct leftover_erasure earlier = { old.erases, old.only_unused };
   struct leftover_erasure erasure = leftover_choose_erasure (
-    &found, before != NULL ? &earlier : NULL);
+    &found, old.exists ? &earlier : NULL);
   /* A failed creation leaves a task for the other node only. */
-  bool is_here = before == NULL || old.file != NULL || begun != NULL ||
+  bool is_here = !old.exists || old.file != NULL || begun.exists ||
     is_volume (request->name);
   const char *path = conf == NULL && old.file != NULL ? old.file : file;
   struct task_peer there = { .via = request->peer_via };
@@ -70,17 +69,23 @@ delete_make_task (const struct volume_request *request,
     there = old.peer;
   else if (peer != NULL)
     there.node = *peer;
-  json_t *task = json_pack (
-    "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", is_here,
-    "data", request->data || erasure.erases, "unused",
-    !request->data && erasure.only_unused, "file", is_here ? path : NULL,
-    "peer_via", there.via, "peer", there.node.name, "address",
-    there.node.address, "ports", "ids");
+  struct task_deletion task = {};
+  const struct task_deletion borrowed = {
+    .exists = true,
+    .peer = there,
+    .file = is_here ? path : NULL,
+    .ports = old.ports,
+    .ids = old.ids,
+    .is_here = is_here,
+    .erases = request->data || erasure.erases,
+    .only_unused = !request->data && erasure.only_unused,
+    /* The other host checks its own clients, also if it follows much later. */
+    .checks_clients = request->if_unused,
+  };
 
-  json_array_extend (task_content_deletion (task).ports, old.ports);
-  json_array_extend (task_content_deletion (task).ids, old.ids);
+  task_deletion_set (&task, &borrowed);
   if (conf != NULL && file != NULL)
-    add_volume (task, conf, file);
+    add_volume (&task, conf, file);
   return task;
 }
 
@@ -103,9 +108,8 @@ delete_on_peer (const char *name, const struct task_deletion *task)
     return status;
   if (task->erases)
     words[count++] = "--data";
-  list_foreach (id, task->ids)
-    format_append (&ids, "%s%s",
-                   ids != NULL ? "," : "--ids=", json_string_value (id));
+  vector_foreach (id, task->ids)
+    format_append (&ids, "%s%s", ids != NULL ? "," : "--ids=", *id);
   if (ids != NULL)
     words[count++] = ids;
   if (task->only_unused)
@@ -121,33 +125,32 @@ delete_on_peer (const char *name, const struct task_deletion *task)
 /* ------------------------------------------------------------------ steps */
 
 static int
-carry_out_here (const char *name, json_t *task)
+carry_out_here (const char *name, struct task_deletion *task)
 {
-  struct task_deletion deletion = task_content_deletion (task);
-  int status = EXIT_OK;
+  if (!task->is_here)
+    return EXIT_OK;
+  int status = delete_here (name, task->file != NULL ? task->file : "-",
+                            task->erases);
 
-  if (deletion.is_here) {
-    status = delete_here (name, format_get_text (task, "file"),
-                          deletion.erases);
-    json_object_set_new (task, "here", json_false ());
-    if (status == EXIT_OK && !task_write (name, TASK_DELETE, task))
-      status = EXIT_REFUSED;
-  }
-  return status;
+  task->is_here = false;
+  return status != EXIT_OK ||
+      task_write_typed (name, TASK_DELETE, AS (task_deletion, task))
+    ? status
+    : EXIT_REFUSED;
 }
 
 int
-delete_carry_out (const char *name, json_t *task, bool peer_is_away)
+delete_carry_out (const char *name, struct task_deletion *task,
+                  bool peer_is_away)
 {
   int status = carry_out_here (name, task);
-  struct task_deletion deletion = task_content_deletion (task);
 
-  if (status == EXIT_OK && deletion.peer.via != NULL) {
-    status = peer_is_away ? PEER_LOST : delete_on_peer (name, &deletion);
+  if (status == EXIT_OK && task->peer.via != NULL) {
+    status = peer_is_away ? PEER_LOST : delete_on_peer (name, task);
     if (status == PEER_LOST) {
       printf (
         "%s: %s cannot be reached.  It deletes the volume when it is back.\n",
-        name, deletion.peer.node.name);
+        name, task->peer.node.name);
       task_finish_later ();
     }
     else if (status != EXIT_OK)
@@ -155,7 +158,7 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
         "%s: not deleted on %s yet.  When that is fixed, run the same command "
         "again.\nOtherwise, duetctl finish deletes it there, at the latest "
         "after the next boot.",
-        name, deletion.peer.node.name);
+        name, task->peer.node.name);
   }
   if (status == EXIT_OK)
     task_end (name, TASK_DELETE);
@@ -165,12 +168,12 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
 int
 delete_resume (const char *name, bool on_peer)
 {
-  json_auto_t *task = task_read (name, TASK_DELETE);
+  AUTO (task_deletion, task) = task_content_deletion (name);
 
-  if (task == NULL)
+  if (!task.exists)
     return EXIT_OK;
-  return on_peer ? delete_carry_out (name, task, false)
-                 : carry_out_here (name, task);
+  return on_peer ? delete_carry_out (name, &task, false)
+                 : carry_out_here (name, &task);
 }
 
 int
@@ -190,12 +193,18 @@ delete_plan_on_peer (const struct creation *creation, const char *id)
   /* A creation reaches the other node only after an earlier deletion. */
   if (task_exists (request->name, TASK_DELETE))
     return false;
-  json_auto_t *task = json_pack (
-    "{s:b, s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[s*]}", "here", 0,
-    "if_unused", 1, "data", !creation->keeps_data, "unused", id == NULL,
-    "peer_via", request->peer_via, "peer", peer->name, "address", peer->address,
-    "ports",
-    (int) ports_of_number (creation->pair, "link-port", creation->number),
-    "ids", id);
-  return task != NULL && task_write (request->name, TASK_DELETE, task);
+  uint64_t port = ports_of_number (creation->pair, "link-port",
+                                   creation->number);
+  const struct task_deletion task = {
+    .exists = true,
+    .peer = { request->peer_via, *peer },
+    .ports = { &port, 1 },
+    .ids = { &id, id != NULL },
+    .erases = !creation->keeps_data,
+    .only_unused = id == NULL,
+    .checks_clients = true,
+  };
+
+  return task_write_typed (request->name, TASK_DELETE,
+                           AS (task_deletion, &task));
 }

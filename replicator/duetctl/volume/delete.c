@@ -31,11 +31,12 @@ show_volume (const struct volume_request *request,
              const struct client_query *clients)
 {
   CLEANUP_FREE char *file = volume_file (request->name, clients->conf);
-  json_auto_t *status = volume_ask_status (request->name, clients->conf);
+  AUTO (node_status, status) = volume_ask_status_typed (request->name,
+                                                        clients->conf);
 
-  if (status != NULL)
-    printf ("%s: %s, %s\n", request->name, SIZE_AT (status, "size_bytes"),
-            format_get_text (status, "state"));
+  if (status.exists)
+    printf ("%s: %s, %s\n", request->name, SIZE_OF (status.size_bytes),
+            format_or_dash (status.state_name));
   else
     printf ("%s: does not run here\n", request->name);
   clients_show (clients);
@@ -145,9 +146,9 @@ static bool
 loses_nothing (const char *name, const struct volume_conf *conf,
                const char *file)
 {
-  json_auto_t *begun = task_read (name, TASK_CREATE);
-  struct leftover found = { .is_begun = begun != NULL,
-                            .keeps = task_content_creation (begun).keeps,
+  AUTO (task_creation, begun) = task_content_creation (name);
+  struct leftover found = { .is_begun = begun.exists,
+                            .keeps = begun.keeps,
                             .use = existing_data_use (conf, file) };
 
   return leftover_is_disposable (&found);
@@ -189,8 +190,7 @@ static bool
 may_name_place (const char *name)
 {
   CLEANUP_FREE char *path = conf_path (name);
-  json_auto_t *json = conf_files_text (path);
-  const char *text = json_string_value (json);
+  CLEANUP_FREE char *text = conf_files_text_typed (path);
 
   return text == NULL || strstr (text, "in-pool") != NULL ||
     strstr (text, "file=") != NULL || strstr (text, "meta=") != NULL;
@@ -295,18 +295,14 @@ delete_first (const struct volume_request *request,
     clients.peer_via = request->peer_via;
   if (answer == PEER_REFUSES || !may_delete (request, &clients))
     return fail_with (status, "%s: nothing was changed.", request->name);
-  json_auto_t *task = delete_make_task (request, conf, peer);
-  /* The other host checks its own clients, also if it follows much later. */
-  if (request->if_unused)
-    json_object_set_new (task, "if_unused", json_true ());
+  AUTO (task_deletion, task) = delete_make_task (request, conf, peer);
   struct notice notice = { JOB_DELETE, request->name, clients.peer_via };
 
   notice_begin (&notice);
-  if (task != NULL && task_write (request->name, TASK_DELETE, task))
-    status = delete_carry_out (request->name, task, answer == PEER_AWAY);
+  if (task_write_typed (request->name, TASK_DELETE, AS (task_deletion, &task)))
+    status = delete_carry_out (request->name, &task, answer == PEER_AWAY);
   notice_end (&notice, status == EXIT_OK);
-  if (status == EXIT_OK && peer != NULL &&
-      task_content_deletion (task).peer.via == NULL)
+  if (status == EXIT_OK && peer != NULL && task.peer.via == NULL)
     printf ("Run the same command on %s, unless this host is retired.\n",
             peer->name);
   return status == PEER_LOST ? EXIT_OK : status;

@@ -8,6 +8,7 @@
 #ifndef DUET_DUETCTL_DELETE_H
 #define DUET_DUETCTL_DELETE_H
 
+#include "duetctl/host/task-content.h"
 #include "volumes.h"
 
 /* Deletes the state file of volume NAME in PROXY_FOLDER, and the files that the
@@ -42,15 +43,16 @@ bool delete_check_clients (const struct volume_request *request,
 
 /* Builds the task (task.h) for this deletion, including the remaining steps of
  * an earlier deletion.  The caller writes the task before the first change.
- * PEER may be NULL.
+ * PEER may be NULL.  The caller clears the result.
  */
-json_t *delete_make_task (const struct volume_request *request,
-                          const struct volume_conf *conf,
-                          const struct conf_node *peer);
+struct task_deletion delete_make_task (const struct volume_request *request,
+                                       const struct volume_conf *conf,
+                                       const struct conf_node *peer);
 /* Carries out the remaining steps of TASK.  Returns the exit status, or
  * PEER_LOST after printing an error.
  */
-int delete_carry_out (const char *name, json_t *task, bool peer_is_away);
+int delete_carry_out (const char *name, struct task_deletion *task,
+                      bool peer_is_away);
 /* Completes an interrupted deletion of a volume of this name, on both nodes if
  * ON_PEER is true.
  */

@@ -125,15 +125,15 @@ struct existing
 existing_find_volume (const struct creation *creation)
 {
   const char *name = creation->request->name;
-  json_auto_t *task = task_read (name, TASK_CREATE);
+  AUTO (task_creation, task) = task_content_creation (name);
   struct existing found = {
     .exists = is_volume (name),
-    .begun = task != NULL,
-    .keep = task_content_creation (task).keeps,
+    .begun = task.exists,
+    .keep = task.keeps,
     .conf = volume_read_conf (name),
     .use = USE_SERVED,
   };
-  const char *pool = task_content_creation (task).pool;
+  const char *pool = task.pool;
   CLEANUP_FREE char *file = volume_file (name, found.conf);
 
   if (found.conf != NULL || pool == NULL)
@@ -150,9 +150,9 @@ existing_find_volume (const struct creation *creation)
 static bool
 is_in_charge (const char *name, const struct volume_conf *conf)
 {
-  json_auto_t *status = volume_ask_status (name, conf);
+  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
 
-  return node_state_of (status).is_in_charge;
+  return status.state.is_in_charge;
 }
 
 static bool

@@ -9,6 +9,7 @@
 #include "base/fileio.h"
 #include "image-check.h"
 #include "image-file.h"
+#include "image-info.h"
 #include "net/time-limits.h"
 
 enum {
@@ -21,8 +22,8 @@ enum {
 /* The image itself, or one of its backing files. */
 struct layer {
   const char *path, *format;
-  const json_t *info, *details; /* from "qemu-img info" */
-  const json_t *extents;        /* of a VMDK */
+  const struct image_info *info;
+  struct image_extents extents; /* of a VMDK */
   const char *file;             /* the file that is being checked */
   /* While the map is read: the size of that file, the end of the part of the
    * disk that it stores, and the extent after it.
@@ -67,29 +68,31 @@ static bool
 check_range (char *line, void *argument)
 {
   struct layer *layer = argument;
-  json_auto_t *range = json_loads (line + (line[0] == '['),
-                                   JSON_DISABLE_EOF_CHECK, NULL);
+  struct image_range range = {};
+  const char *end = strchrnul (line, '}');
 
-  while (layer->next_extent < json_array_size (layer->extents) &&
-         number_at (range, "start") >= layer->disk_end) {
-    const json_t *extent = json_array_get (layer->extents,
-                                           layer->next_extent++);
+  /* Each line is an item of one array. */
+  line += line[0] == '[';
+  schema_load (AS (image_range, &range), NO_STRUCT, line,
+               (size_t) (end - line) + (*end != '\0'));
+  while (layer->next_extent < layer->extents.count &&
+         range.start >= layer->disk_end) {
+    const struct image_extent *extent = &layer->extents
+                                           .at[layer->next_extent++];
 
-    layer->file = text_at (extent, "filename");
+    layer->file = extent->file;
     layer->file_size = size_of (layer->file);
-    layer->disk_end += number_at (extent, "virtual-size");
+    layer->disk_end += extent->size;
   }
-  return number_at (range, "depth") > 0 || !is_true (range, "data") ||
-    !has_key (range, "offset") ||
-    number_at (range, "offset") + number_at (range, "length") <=
-    layer->file_size;
+  return range.depth > 0 || !range.has_data || !range.has_offset ||
+    range.offset + range.length <= layer->file_size;
 }
 
 static enum image_fault
 check_map (struct layer *layer)
 {
   CLEANUP_FREE char *options = image_file_options (layer->path, layer->format);
-  const char *data_file = string_at (layer->details, "data-file");
+  const char *data_file = layer->info->specific.data.data_file;
 
   layer->file = data_file != NULL ? data_file : layer->path;
   if (image_file_is_being_written (layer->file))
@@ -108,15 +111,15 @@ check_map (struct layer *layer)
 static enum image_fault
 check_headers (struct layer *layer)
 {
-  enum image_fault fault = image_header_check (
-    layer->path, layer->format, json_array_size (layer->extents));
+  enum image_fault fault = image_header_check (layer->path, layer->format,
+                                               layer->extents.count);
 
-  list_foreach (extent, layer->extents) {
-    const char *type = text_at (extent, "format");
+  vector_foreach (extent, layer->extents) {
+    const char *type = extent->format;
 
     if (fault != IMAGE_IS_WHOLE)
       break;
-    layer->file = text_at (extent, "filename");
+    layer->file = extent->file;
     if (image_file_is_being_written (layer->file))
       fault = IMAGE_IS_IN_USE;
     else if (strcmp (type, "FLAT") != 0 && strcmp (type, "VMFS") != 0)
@@ -140,30 +143,28 @@ check_tables (struct layer *layer)
 
 /* BELOW describes the backing file, or is NULL. */
 static enum image_fault
-check_parent (struct layer *layer, const json_t *below)
+check_parent (struct layer *layer, const struct image_info *below)
 {
-  const char *path = text_at (layer->info, "full-backing-filename");
-  bool is_raw = text_is (below, "format", "raw");
+  const char *path = layer->info->backing_path;
+  const struct image_details *details = &layer->info->specific.data;
 
   if (below == NULL)
-    return has_key (layer->details, "parent-cid") &&
-        number_at (layer->details, "parent-cid") != UINT32_MAX
+    return details->has_parent_cid && details->parent_cid != UINT32_MAX
       ? IMAGE_LACKS_PARENT
       : IMAGE_IS_WHOLE;
-  if (!has_key (layer->info, "backing-filename-format") &&
-      !text_is (below, "format", image_file_format (path)))
+  if (layer->info->backing_format == NULL &&
+      strcmp (below->format, image_file_format (path)) != 0)
     return IMAGE_IS_UNTYPED;
   /* A raw file states no size, and the image above it may have grown. */
-  if (!is_raw || size_of (path) % SECTOR == 0 ||
-      number_at (below, "virtual-size") >=
-        number_at (layer->info, "virtual-size"))
+  if (strcmp (below->format, "raw") != 0 || size_of (path) % SECTOR == 0 ||
+      below->size >= layer->info->size)
     return IMAGE_IS_WHOLE;
   layer->file = path;
   return IMAGE_IS_SHORT;
 }
 
 static enum image_fault
-check_layer (struct layer *layer, const json_t *below)
+check_layer (struct layer *layer, const struct image_info *below)
 {
   enum image_fault fault = check_parent (layer, below);
 
@@ -183,35 +184,32 @@ check_layer (struct layer *layer, const json_t *below)
 bool
 image_check_files (const char *from, const char *path, const char *format)
 {
-  json_auto_t *chain = run_for_json_limited (
-    WORDS ("qemu-img", "info", "--backing-chain", "--output=json", "-f", format,
-           path),
-    LIMIT_SILENT_MS);
+  AUTO (image_chain, chain) = {};
 
-  if (json_array_size (chain) == 0)
+  run_for_struct (WORDS ("qemu-img", "info", "--backing-chain", "--output=json",
+                         "-f", format, path),
+                  LIMIT_SILENT_MS, AS (image_chain, &chain));
+  if (chain.count == 0)
     return fail_with (
       false,
       "--from=%s needs a file that qemu-img cannot read.  Copy "
       "all files of the image completely, and keep them together.",
       from);
-  list_foreach (info, chain) {
+  vector_foreach (info, chain) {
     struct layer layer = {
       .path = path,
       .file = path,
-      .format = text_at (info, "format"),
+      .format = info->format,
       .info = info,
-      .details = json_object_get (json_object_get (info, "format-specific"),
-                                  "data"),
+      .extents = info->specific.data.extents,
     };
-
-    layer.extents = json_object_get (layer.details, "extents");
-    enum image_fault fault = check_layer (&layer,
-                                          json_array_get (chain, info_i + 1));
+    enum image_fault fault = check_layer (
+      &layer, info + 1 < chain.at + chain.count ? info + 1 : NULL);
 
     if (fault != IMAGE_IS_WHOLE)
       return fail_with (false, "--from=%s: %s %s.", from, layer.file,
                         fault_texts[fault]);
-    path = text_at (info, "full-backing-filename");
+    path = info->backing_path;
   }
   return true;
 }

@@ -14,6 +14,7 @@
 #include "base/fileio.h"
 #include "image-check.h"
 #include "image-file.h"
+#include "image-info.h"
 #include "image.h"
 #include "net/time-limits.h"
 #include "volumes.h"
@@ -25,22 +26,16 @@ enum { SECTOR = 512, INFO_MS = 60000 };
 
 /* Returns another file that the image needs, or NULL. */
 static const char *
-needed_file (const json_t *info, const char *path)
+needed_file (const struct image_info *info, const char *path)
 {
-  const json_t *data = json_object_get (
-    json_object_get (info, "format-specific"), "data");
-  const char *backing = string_at (info, "backing-filename");
-  const char *outside = string_at (data, "data-file");
+  const struct image_details *data = &info->specific.data;
 
-  if (backing != NULL || outside != NULL)
-    return backing != NULL ? backing : outside;
+  if (info->backing != NULL || data->data_file != NULL)
+    return info->backing != NULL ? info->backing : data->data_file;
   /* A VMDK can consist of several files. */
-  list_foreach (extent, json_object_get (data, "extents")) {
-    const char *name = string_at (extent, "filename");
-
-    if (name != NULL && strcmp (name, path) != 0)
-      return name;
-  }
+  vector_foreach (extent, data->extents)
+    if (extent->file[0] != '\0' && strcmp (extent->file, path) != 0)
+      return extent->file;
   return NULL;
 }
 
@@ -98,7 +93,7 @@ check_suffix (const char *from, const struct image *image)
  */
 static bool
 check_found_format (const char *from, const struct image *image,
-                    const json_t *info)
+                    const struct image_info *info)
 {
   const char *needed = needed_file (info, image->path);
 
@@ -131,11 +126,13 @@ is_fixed_vhd (const char *path)
 static bool
 detect_format (const char *from, struct image *image)
 {
-  json_auto_t *info = run_for_json_limited (
-    WORDS ("qemu-img", "info", "--output=json", image->path), INFO_MS);
-  const char *found = string_at (info, "format");
+  AUTO (image_info, info) = {};
 
-  if (found == NULL)
+  run_for_struct (WORDS ("qemu-img", "info", "--output=json", image->path),
+                  INFO_MS, AS (image_info, &info));
+  const char *found = info.format;
+
+  if (found[0] == '\0')
     return fail_with (false,
                       "--from=%s: no volume was created, because qemu-img (of "
                       "the package qemu-utils) cannot read it.  If it is the "
@@ -149,7 +146,7 @@ detect_format (const char *from, struct image *image)
   else if (strcmp (found, "luks") == 0)
     found = "raw";
   snprintf (image->format, sizeof image->format, "%s", found);
-  return check_found_format (from, image, info);
+  return check_found_format (from, image, &info);
 }
 
 /* Fills in the format and the size of IMAGE.  If FORMAT is NULL, the format is
@@ -163,20 +160,21 @@ ask_qemu (const char *from, const char *format, struct image *image)
   else if (!detect_format (from, image))
     return false;
   CLEANUP_FREE char *options = image_file_options (image->path, image->format);
-  json_auto_t *info = run_for_json_limited (
-    WORDS ("qemu-img", "info", "--output=json", "--image-opts", options),
-    INFO_MS);
+  AUTO (image_info, info) = {};
 
-  if (!text_is (info, "format", image->format))
+  run_for_struct (
+    WORDS ("qemu-img", "info", "--output=json", "--image-opts", options),
+    INFO_MS, AS (image_info, &info));
+  if (strcmp (info.format, image->format) != 0)
     return fail_with (false,
                       "--from=%s: no volume was created, because qemu-img (of "
                       "the package qemu-utils) cannot read it as %s.",
                       from, image->format);
-  if (strcmp (image->format, "raw") != 0 && is_true (info, "encrypted"))
+  if (strcmp (image->format, "raw") != 0 && info.is_encrypted)
     return fail_with (
       false, "--from=%s is encrypted: decrypt it with qemu-img convert -f %s.",
       from, image->format);
-  image->size = number_at (info, "virtual-size");
+  image->size = info.size;
   return true;
 }
 

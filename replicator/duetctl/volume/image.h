@@ -4,6 +4,7 @@
  *
  *   image.c        files and devices
  *   image-file.h   facts about one of these files
+ *   image-info.h   what qemu-img says about them
  *   image-check.h  whether these files are complete
  *   image-pipe.c   standard input
  *   clone.c        exports of an NBD server, and snapshots of other volumes

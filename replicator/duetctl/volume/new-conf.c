@@ -31,7 +31,7 @@ new_conf_text (const struct creation *creation)
 {
   static const char *const ports[] = { "link-port", "nbd-port" };
   const struct volume_conf *pair = creation->pair;
-  json_t *settings = creation->request->settings;
+  struct pairs settings = creation->request->settings;
   char *text = NULL;
 
   /* A file with a node= line inherits nothing, so it needs all settings. */
@@ -46,10 +46,11 @@ new_conf_text (const struct creation *creation)
   for (size_t i = 0; i < 2; i++)
     format_append (&text, "%s=%u\n", ports[i],
                    ports_of_number (pair, ports[i], creation->number));
-  object_foreach (key, value, settings)
-    append_value (&text, key, json_string_value (value));
+  vector_foreach (one, settings)
+    append_value (&text, one->key, one->value);
   /* The other host may run a release before 0.9, with another default. */
-  if (conf_find (pair, "clients") == NULL && !has_key (settings, "clients"))
+  if (conf_find (pair, "clients") == NULL &&
+      lists_get (settings, "clients") == NULL)
     append_value (&text, "clients", "one");
   /* Without existing=yes, a new node refuses data that looks like an image. */
   if (creation->wrapped)
@@ -61,7 +62,8 @@ new_conf_text (const struct creation *creation)
 
     if (strcmp (line->key, "node") == 0 || strcmp (line->key, ports[0]) == 0 ||
         strcmp (line->key, ports[1]) == 0 || inherit_is_for_arbiter (line) ||
-        has_key (settings, line->key) || strncmp (line->key, "host-", 5) == 0 ||
+        lists_get (settings, line->key) != NULL ||
+        strncmp (line->key, "host-", 5) == 0 ||
         (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
     if (port != 0 && colon != NULL &&

@@ -11,18 +11,17 @@ enum { QUERY_MS = 30000 };
 
 /* Returns the word of each host in FOLDERS.  The key of a plain folder is "".
  */
-static json_t *
+static struct pairs
 words_by_host (const char *folders)
 {
-  json_t *words = json_object ();
+  struct pairs words = {};
   char *rest = strdupa (folders), *word;
 
   while ((word = strsep (&rest, " \t")) != NULL) {
     int length = word[0] == '/' ? 0 : (int) strcspn (word, ":");
 
     if (word[0] != '\0')
-      json_object_set_new_nocheck (words, files_text ("%.*s", length, word),
-                                   text_json (word));
+      lists_set (&words, files_text ("%.*s", length, word), word);
   }
   return words;
 }
@@ -30,15 +29,17 @@ words_by_host (const char *folders)
 char *
 pool_hosts_merge (const char *folders, const char *added)
 {
-  json_auto_t *words = words_by_host (folders), *more = words_by_host (added);
+  AUTO (pairs, words) = words_by_host (folders);
+  AUTO (pairs, more) = words_by_host (added);
+  const char *old = lists_get (words, ""), *new = lists_get (more, "");
   char *text = NULL;
 
-  if (has_key (more, "") && !text_is (words, "", text_at (more, "")))
+  if (new != NULL && (old == NULL || strcmp (old, new) != 0))
     return NULL;
-  json_object_update (words, more);
-  object_foreach (host, word, words)
-    format_append (&text, text != NULL ? " %s" : "%s",
-                   json_string_value (word));
+  vector_foreach (word, more)
+    lists_set (&words, word->key, word->value);
+  vector_foreach (word, words)
+    format_append (&text, text != NULL ? " %s" : "%s", word->value);
   return text;
 }
 
@@ -47,10 +48,10 @@ pool_hosts_check_up (const struct volume_conf *pair, const char *via)
 {
   volume_foreach_other (node, pair) {
     struct remote_target target = { .via = via, .node = node };
-    json_auto_t *output = remote_script (&target, "echo \"$1\"", WORDS ("up"),
-                                         QUERY_MS);
+    CLEANUP_FREE char *output = remote_script_typed (&target, "echo \"$1\"",
+                                                     WORDS ("up"), QUERY_MS);
 
-    if (json_string_length (output) == 0)
+    if (output == NULL || output[0] == '\0')
       return fail_with (false,
                         "%s cannot be reached, so nothing was changed.  Run "
                         "the command again when all hosts are up.",
@@ -70,11 +71,11 @@ is_mounted_on (const struct volume_conf *pair, const struct conf_node *node,
     return false;
   if (node - pair->nodes == conf_this_node (pair, host))
     return pools_is_mount_point (path);
-  json_auto_t *output = remote_script (
+  CLEANUP_FREE char *output = remote_script_typed (
     &target, "[ -L \"$1\" ] || ! mountpoint -q \"$1\" || echo mounted",
     WORDS (path), QUERY_MS);
 
-  return json_string_length (output) > 0;
+  return output != NULL && output[0] != '\0';
 }
 
 /* WORD is HOST:FOLDER.  The line of a pool needs the whole name of a host. */
@@ -101,12 +102,12 @@ bool
 pool_hosts_check_mounted (const struct volume_conf *pair, const char *pool,
                           const char *added)
 {
-  json_auto_t *words = words_by_host (added);
+  AUTO (pairs, words) = words_by_host (added);
   const char *found = NULL;
 
-  object_foreach (host, word, words)
-    if (host[0] != '\0' &&
-        !check_named_host (pair, pool, host, json_string_value (word)))
+  vector_foreach (word, words)
+    if (word->key[0] != '\0' &&
+        !check_named_host (pair, pool, word->key, word->value))
       return false;
   for (int i = 0; i < pair->node_count; i++) {
     if (!is_mounted_on (pair, &pair->nodes[i], pool))
@@ -146,10 +147,10 @@ pool_hosts_check_unused (const struct volume_conf *pair,
   if (!pools_mount_point (pair, pool, old) ||
       (pools_mount_point (next, pool, new) && strcmp (old, new) == 0))
     return true;
-  json_auto_t *files = files_glob (
+  AUTO (strings, files) = files_glob_typed (
     files_text ("%s/*", pools_data_folder (pair, pool, new)));
 
-  if (json_array_size (files) == 0 && !has_copy_in (pool))
+  if (files.count == 0 && !has_copy_in (pool))
     return true;
   conf_this_node (pair, host);
   return fail_with (false,

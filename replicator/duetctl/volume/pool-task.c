@@ -15,6 +15,16 @@
 /* The lock of the pair itself can be held for hours. */
 #define LOCK PAIR_NAME ".pools"
 
+struct pool_task {
+  const char *pool, *peer_via;
+};
+
+SCHEMA_DECLARE (pool_task);
+#define SELF pool_task
+SCHEMA_STRUCT (pool_task, OBJECT, FIELD (pool, "pool"),
+               FIELD (peer_via, "peer_via"));
+#undef SELF
+
 /* Runs WORDS on each other host, until one fails.  Sets *LAST to that host. */
 static int
 run_on_others (const struct volume_conf *pair, const char *via,
@@ -31,9 +41,9 @@ run_on_others (const struct volume_conf *pair, const char *via,
 }
 
 static int
-match_peer (const struct volume_conf *pair, const json_t *task)
+match_peer (const struct volume_conf *pair, const struct pool_task *task)
 {
-  const char *pool = format_get_text (task, "pool");
+  const char *pool = task->pool;
   const struct conf_line *line = pools_find (pair, pool);
   const char *words[] = { "pool",
                           line != NULL ? "add" : "remove",
@@ -42,22 +52,21 @@ match_peer (const struct volume_conf *pair, const json_t *task)
                           line != NULL ? pools_folders (line) : NULL,
                           NULL };
 
-  return run_on_others (pair, format_get_text (task, "peer_via"), words,
-                        &(const char *){ "" });
+  return run_on_others (pair, task->peer_via, words, &(const char *){ "" });
 }
 
 /* The caller has the lock. */
 static int
 resume (void)
 {
-  json_auto_t *task = task_read (PAIR_NAME, TASK_POOL);
+  AUTO (pool_task, task) = {};
   CLEANUP_CONF struct volume_conf *pair = NULL;
   int status;
 
-  if (task == NULL)
+  if (!task_read_typed (PAIR_NAME, TASK_POOL, AS (pool_task, &task)))
     return EXIT_OK;
   pair = conf_files_read_pair ();
-  status = pair != NULL ? match_peer (pair, task) : EXIT_REFUSED;
+  status = pair != NULL ? match_peer (pair, &task) : EXIT_REFUSED;
   if (status == EXIT_OK)
     task_end (PAIR_NAME, TASK_POOL);
   return status;
@@ -99,14 +108,13 @@ static int
 change_peer (const struct volume_conf *pair, const char *pool,
              const char *peer_via, const char *const *words)
 {
-  json_auto_t *task = json_pack ("{s:s, s:s}", "pool", pool, "peer_via",
-                                 peer_via);
+  const struct pool_task task = { pool, peer_via };
   const char *host = "the other host";
   /* If the other host refuses an earlier task, this command may be the fix. */
   int status = resume ();
 
   if (status != PEER_LOST)
-    status = task_write (PAIR_NAME, TASK_POOL, task)
+    status = task_write_typed (PAIR_NAME, TASK_POOL, AS (pool_task, &task))
       ? run_on_others (pair, peer_via, words, &host)
       : EXIT_REFUSED;
   /* In a cluster, the task undoes the change on the hosts before that one. */

@@ -137,9 +137,8 @@ check_no_task (const char *name, enum task_kind kind)
 static bool
 check_no_tasks (const struct volume_request *request)
 {
-  json_auto_t *task = task_read (request->name, TASK_RENAME);
-  bool is_repeated = strcmp (task_content_rename (task).new_name,
-                             request->new_name) == 0;
+  AUTO (task_rename, task) = task_content_rename (request->name);
+  bool is_repeated = strcmp (task.new_name, request->new_name) == 0;
 
   return (is_repeated || check_no_task (request->name, TASK_RENAME)) &&
     check_no_task (request->name, TASK_CREATE) &&
@@ -167,6 +166,12 @@ check_here (const struct volume_request *request,
 
 /* -------------------------------------------------------------------- undo */
 
+static bool
+write_task (const char *name, const struct task_rename *task)
+{
+  return task_write_typed (name, TASK_RENAME, AS (task_rename, task));
+}
+
 /* A node that is enabled and fails to start has a problem of its own. */
 static bool
 restore_units (const char *name, const struct task_rename *task)
@@ -179,14 +184,13 @@ restore_units (const char *name, const struct task_rename *task)
 }
 
 static bool
-undo_here (const char *name, json_t *task)
+undo_here (const char *name, struct task_rename *task)
 {
-  struct task_rename begun = task_content_rename (task);
-  struct volume_request back = { .name = begun.new_name, .new_name = name };
+  struct volume_request back = { .name = task->new_name, .new_name = name };
   CLEANUP_CONF struct volume_conf *conf = NULL;
   bool done;
 
-  if (!begun.is_here)
+  if (!task->is_here)
     return true;
   conf = volume_read_conf (is_volume (name) ? name : back.name);
   if (conf == NULL || (is_volume (name) && is_volume (back.name)))
@@ -202,9 +206,9 @@ undo_here (const char *name, json_t *task)
                       "and run: duetctl finish",
                       name, back.name);
   done = check_pool (conf) && units_stop (back.name) &&
-    move_volume (&back, conf) && restore_units (name, &begun);
-  json_object_del (task, "here");
-  return done && task_write (name, TASK_RENAME, task);
+    move_volume (&back, conf) && restore_units (name, task);
+  task->is_here = false;
+  return done && write_task (name, task);
 }
 
 /* Returns the exit status, or PEER_LOST. */
@@ -226,15 +230,14 @@ undo_on_peer (const char *name, const struct task_rename *task)
 /* Undoes the task of the old name NAME.  Returns the exit status, or PEER_LOST.
  */
 static int
-undo (const char *name, json_t *task, bool on_peer)
+undo (const char *name, struct task_rename *task, bool on_peer)
 {
   int status = undo_here (name, task) ? EXIT_OK : EXIT_REFUSED;
-  struct task_rename begun = task_content_rename (task);
 
-  if (status == EXIT_OK && begun.peer.via != NULL) {
+  if (status == EXIT_OK && task->peer.via != NULL) {
     if (!on_peer)
       return status;
-    status = undo_on_peer (name, &begun);
+    status = undo_on_peer (name, task);
   }
   if (status == EXIT_OK)
     task_end (name, TASK_RENAME);
@@ -244,17 +247,16 @@ undo (const char *name, json_t *task, bool on_peer)
 int
 rename_undo (const char *name, bool on_peer)
 {
-  json_auto_t *names = task_list (TASK_RENAME);
+  AUTO (strings, names) = task_list_typed (TASK_RENAME);
   int status = EXIT_OK;
 
-  list_foreach (one, names) {
-    const char *old = json_string_value (one);
-    json_auto_t *task = task_read (old, TASK_RENAME);
+  vector_foreach (one, names) {
+    const char *old = *one;
+    AUTO (task_rename, task) = task_content_rename (old);
 
-    if (status == EXIT_OK && task != NULL &&
-        (strcmp (old, name) == 0 ||
-         strcmp (task_content_rename (task).new_name, name) == 0))
-      status = undo (old, task, on_peer);
+    if (status == EXIT_OK && task.exists &&
+        (strcmp (old, name) == 0 || strcmp (task.new_name, name) == 0))
+      status = undo (old, &task, on_peer);
   }
   return status;
 }
@@ -279,12 +281,11 @@ lock_names (int *lower, int *upper, const char *a, const char *b, bool first)
 int
 rename_finish (const char *name)
 {
-  json_auto_t *task = task_read (name, TASK_RENAME);
-  const char *new_name = format_get_text (task, "new_name");
+  AUTO (task_rename, task) = task_content_rename (name);
   CLEANUP_CLOSE int lower = -1, upper = -1;
 
   if (!lock_names (&lower, &upper, name,
-                   conf_is_volume (new_name) ? new_name : name, true))
+                   conf_is_volume (task.new_name) ? task.new_name : name, true))
     return EXIT_REFUSED;
   return rename_undo (name, true);
 }
@@ -294,18 +295,16 @@ rename_finish (const char *name)
 /* Renames the volume on this node, after it has noted that in TASK. */
 static int
 rename_here (const struct volume_request *request,
-             const struct volume_conf *conf, json_t *task)
+             const struct volume_conf *conf, struct task_rename *task)
 {
   const char *name = request->name;
-  /* In a cluster, a host without a copy has only the proxy's socket. */
-  bool runs = (conf->key != 0 && conf_is_elsewhere (conf)) ||
-    units_is_enabled (NODE_UNIT (name)) || units_is_active (NODE_UNIT (name));
 
-  json_object_update_new (task,
-                          json_pack ("{s:b, s:b, s:b}", "here", true, "runs",
-                                     runs, "attaches",
-                                     units_is_enabled (ATTACH_UNIT (name))));
-  return task_write (name, TASK_RENAME, task) && units_stop (name) &&
+  task->is_here = true;
+  /* In a cluster, a host without a copy has only the proxy's socket. */
+  task->runs = (conf->key != 0 && conf_is_elsewhere (conf)) ||
+    units_is_enabled (NODE_UNIT (name)) || units_is_active (NODE_UNIT (name));
+  task->attaches = units_is_enabled (ATTACH_UNIT (name));
+  return write_task (name, task) && units_stop (name) &&
       move_volume (request, conf)
     ? units_start (request->new_name)
     : EXIT_REFUSED;
@@ -351,7 +350,7 @@ rename_there (const struct volume_request *request,
 
 /* Undoes a rename that has failed with STATUS. */
 static void
-give_up (const char *name, json_t *task, int status)
+give_up (const char *name, struct task_rename *task, int status)
 {
   if (status != PEER_LOST && undo (name, task, true) == EXIT_OK)
     complain ("%s keeps its name.  Fix the error, and run the same command "
@@ -370,24 +369,19 @@ static int
 rename_both (const struct volume_request *request,
              const struct volume_conf *conf, const struct conf_node *peer)
 {
-  json_auto_t *task = json_pack ("{s:s}", "new_name", request->new_name);
+  struct task_rename task = { .exists = true, .new_name = request->new_name };
   int status = EXIT_OK;
 
   if (peer != NULL) {
-    json_object_update_new (task,
-                            json_pack ("{s:s, s:s, s:s}", "peer_via",
-                                       request->peer_via, "peer", peer->name,
-                                       "address", peer->address));
-    status = task_write (request->name, TASK_RENAME, task)
-      ? rename_there (request, peer)
-      : EXIT_REFUSED;
+    task.peer = (struct task_peer){ request->peer_via, *peer };
+    status = write_task (request->name, &task) ? rename_there (request, peer)
+                                               : EXIT_REFUSED;
   }
   if (status == EXIT_OK || status == EXIT_NO_VOLUME)
-    status = rename_here (request, conf, task);
+    status = rename_here (request, conf, &task);
   /* If the other node has refused, it has undone its own steps. */
-  if (status == PEER_LOST ||
-      (status != EXIT_OK && task_content_rename (task).is_here))
-    give_up (request->name, task, status);
+  if (status == PEER_LOST || (status != EXIT_OK && task.is_here))
+    give_up (request->name, &task, status);
   else
     task_end (request->name, TASK_RENAME);
   return status;
@@ -397,10 +391,9 @@ rename_both (const struct volume_request *request,
 static bool
 has_two_copies (const char *name)
 {
-  json_auto_t *status = volume_ask_status (name, NULL);
-  struct node_state node = node_state_of (status);
+  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
 
-  return await_two_copies (&node);
+  return await_two_copies (&status.state);
 }
 
 /* If this node has the new name already, renames the volume only on the other
@@ -425,9 +418,13 @@ rename_checked (const struct volume_request *request,
   else if (peer != NULL)
     status = rename_there (request, peer);
   /* Until the nodes have reconnected, the volume would count as degraded. */
-  if (status == EXIT_OK && was_healthy)
-    json_decref (AWAIT (.volume = request->new_name,
-                        .is_over = await_two_copies, .limit_ms = CONNECT_MS));
+  if (status == EXIT_OK && was_healthy) {
+    struct node_status last = AWAIT_typed (.volume = request->new_name,
+                                           .is_over = await_two_copies,
+                                           .limit_ms = CONNECT_MS);
+
+    node_status_clear (&last);
+  }
   if (status == EXIT_OK && !request->second) {
     printf ("%s: its name is %s now\n", request->name, request->new_name);
     if (other != NULL && peer == NULL)

@@ -11,6 +11,18 @@
 
 enum { POLL_MS = 50 };
 
+#define OR_NULL .keeps_null = true, .or_null = true
+
+#define SELF takeover_result
+SCHEMA_STRUCT (takeover_result, OBJECT, FIELD_EXISTS (exists),
+               FIELD (action, "action"), FIELD (cause, "cause", OR_NULL),
+               FIELD (message, "message", OR_NULL),
+               FIELD (is_outdated, "outdated", .always = true),
+               FIELD (record, "record", OR_NULL),
+               FIELD_OF (node_status, status, "status", .or_null = true),
+               FIELD_OF (findings, problems, "problems", .always = true));
+#undef SELF
+
 /* Sends a command to the proxy of VOLUME, as NBD_OPT_INFO for the special name
  * EXPORT.  Returns the export's description, which has the result, or NULL
  * after printing an error.
@@ -67,23 +79,24 @@ take_ask (const char *volume, const char *request,
 }
 
 bool
-take_is_exclusive (const struct volume_conf *conf, const json_t *node)
+take_is_exclusive (const struct volume_conf *conf,
+                   const struct node_status *node)
 {
   const char *clients = conf_value (conf, "clients");
 
-  return node != NULL
-    ? node_details_of (node).is_exclusive
+  return node->exists
+    ? node->is_exclusive
     : conf != NULL && (clients == NULL || strcmp (clients, "one") == 0);
 }
 
 bool
-take_is_held_here (const struct volume_conf *conf, const json_t *status)
+take_is_held_here (const struct volume_conf *conf,
+                   const struct node_status *node)
 {
   char host[CONF_HOST];
 
   conf_this_node (conf, host);
-  return node_details_of (status).is_exclusive &&
-    names_is_holder (host, node_details_of (status).holder);
+  return node->is_exclusive && names_is_holder (host, node->holder.host);
 }
 
 /* If a program here uses the volume already, another take would fence the
@@ -93,28 +106,28 @@ bool
 take_is_needed (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  json_auto_t *node = find_node_status (volume);
+  AUTO (node_status, node) = find_node_status_typed (volume);
 
   /* Without CONF, take_ask reports the error. */
   return conf == NULL ||
-    (take_is_exclusive (conf, node) &&
-     !(take_is_held_here (conf, node) && clients_count_here (volume) > 0));
+    (take_is_exclusive (conf, &node) &&
+     !(take_is_held_here (conf, &node) && clients_count_here (volume) > 0));
 }
 
 void
 take_release_if_held (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  json_auto_t *status = conf != NULL ? find_node_status (volume) : NULL;
+  AUTO (node_status, status) = conf != NULL ? find_node_status_typed (volume)
+                                            : node_status_none ();
   struct export_description holder;
 
-  if (status == NULL)
+  if (!status.exists)
     complain ("%s was not released, because its node does not answer.  See: "
               "duetctl status %s",
               volume, volume);
-  else if (take_is_held_here (conf, status) &&
-           (node_state_of (status).is_ready ||
-            node_state_of (status).is_connected))
+  else if (take_is_held_here (conf, &status) &&
+           (status.state.is_ready || status.state.is_connected))
     take_ask (volume, EXPORTNAME_RELEASE, &holder);
 }
 
@@ -136,13 +149,13 @@ take_is_abandoned (const char *volume, const char *other_host)
     return false;
 
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  json_auto_t *status = volume_ask_status (volume, NULL);
+  AUTO (node_status, status) = volume_ask_status_typed (volume, NULL);
   CLEANUP_FREE char *socket = volume_control (volume, conf);
 
   /* In a cluster, a third host may use the volume. */
   if (conf_is_cluster (conf))
     return false;
-  status = present_confirm (socket, status, &(int){ 0 });
-  return status != NULL && !node_state_of (status).is_connected &&
+  present_confirm_typed (socket, &status, &(int){ 0 });
+  return status.exists && !status.state.is_connected &&
     clients_count_here (volume) == 0;
 }

@@ -19,6 +19,19 @@ struct takeover_request {
   bool no_quorum, writing, if_needed, if_unused, dry_run;
 };
 
+/* What that command prints with --json. */
+struct takeover_result {
+  bool exists;
+  const char *action;
+  const char *cause, *message; /* NULL unless the action is a refusal */
+  bool is_outdated;
+  const char *record; /* NULL, or the one that this host needs */
+  struct node_status status;
+  struct findings problems;
+};
+
+SCHEMA_DECLARE (takeover_result);
+
 struct export_description;
 
 /* Asks this host's proxy to take or release VOLUME.  REQUEST is a special name
@@ -26,9 +39,11 @@ struct export_description;
  */
 int take_ask (const char *volume, const char *request,
               struct export_description *holder);
-/* NODE is the status of this host's node, or NULL. */
-bool take_is_exclusive (const struct volume_conf *conf, const json_t *node);
-bool take_is_held_here (const struct volume_conf *conf, const json_t *node);
+/* NODE is the status of this host's node, and may not exist. */
+bool take_is_exclusive (const struct volume_conf *conf,
+                        const struct node_status *node);
+bool take_is_held_here (const struct volume_conf *conf,
+                        const struct node_status *node);
 /* Does an application that starts here have to take VOLUME? */
 bool take_is_needed (const char *volume);
 /* Releases VOLUME, if this host is the holder and reaches a node that serves.

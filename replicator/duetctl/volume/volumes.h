@@ -17,13 +17,13 @@
 /* The options and arguments of the command line. */
 struct volume_request {
   const char *name, *size;
-  const char *new_name; /* for rename */
-  const char *from;     /* a disk image; NULL: none */
-  const char *format;   /* format of the image; NULL: unknown */
-  const char *pool;     /* for create; NULL: the default pool */
-  const char *hosts;    /* for create in a cluster; NULL: it chooses */
-  json_t *settings;     /* the same: further lines by key, or NULL */
-  const char *peer_via; /* ssh-like command to reach the peer, or NULL */
+  const char *new_name;  /* for rename */
+  const char *from;      /* a disk image; NULL: none */
+  const char *format;    /* format of the image; NULL: unknown */
+  const char *pool;      /* for create; NULL: the default pool */
+  const char *hosts;     /* for create in a cluster; NULL: it chooses */
+  struct pairs settings; /* the same: further lines by key */
+  const char *peer_via;  /* ssh-like command to reach the peer, or NULL */
   /* Offset added to the ports in pair.conf; -1: choose a free offset. */
   long number;
   /* Comma-separated ids.  The volume is deleted only if it has one of them. */

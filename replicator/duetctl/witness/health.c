@@ -4,24 +4,23 @@
  */
 #include "arbiter/arbiter.h"
 #include "health.h"
+#include "health/node-findings.h"
 
 /* A node notices a missing or old key only at its next read, seconds later. */
 static bool
-has_lost_key (const struct volume_conf *conf, const json_t *status)
+has_lost_key (const struct volume_conf *conf, const struct node_status *status)
 {
-  uint64_t epoch = node_state_of (status).epoch;
+  uint64_t epoch = status->state.epoch;
   struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
   char error[OPTION_ERROR];
   struct arbiter *arbiter;
 
   /* A volume that was created on one host gets its key when the peer joins. */
-  if (node_state_of (status).members != CONF_NODES)
+  if (status->state.members != CONF_NODES)
     return false;
   arbiter = survey_open_etcd (conf, error, sizeof error);
   if (arbiter != NULL)
-    arbiter_read (arbiter,
-                  strtoull (node_details_of (status).volume_id, NULL, 16),
-                  &answer);
+    arbiter_read (arbiter, strtoull (status->volume_id, NULL, 16), &answer);
   arbiter_free (arbiter);
   return answer.result == ARBITER_DONE &&
     (!answer.understood || answer.value.gen.epoch < epoch);
@@ -36,12 +35,12 @@ uses_witness (const struct volume_conf *pair, const struct volume_conf *conf)
     strcmp (url, conf_value (pair, "etcd")) == 0;
 }
 
-/* STATUS is that of a node of the volume NAME, or NULL. */
+/* STATUS is that of a node of the volume NAME, and may not exist. */
 static bool
 check_node (const struct volume_conf *pair, const char *name,
-            const json_t *status)
+            const struct node_status *status)
 {
-  CLEANUP_FINDINGS struct findings findings = findings_json_parse_node (status);
+  CLEANUP_FINDINGS struct findings findings = node_findings_list (status);
   const struct finding *problem = findings_find (&findings, PROBLEM_ETCD, NULL);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   bool good = !uses_witness (pair, conf) ||
@@ -66,9 +65,10 @@ health_check_host (const struct volume_conf *pair)
     return false;
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
-    json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+    AUTO (node_status, status) = volume_ask_status_typed (volume->name,
+                                                          volume->conf);
 
-    good &= check_node (pair, volume->name, status);
+    good &= check_node (pair, volume->name, &status);
   }
   return good;
 }
@@ -78,16 +78,15 @@ health_check_pair (struct apply *apply)
 {
   bool good = survey_check_etcd (apply->pair) && step_survey (apply, NULL);
 
-  object_foreach (name, entry, surveyed_host (apply->hosts[0].survey).volumes) {
-    struct apply_volume volume = survey_find_nodes (apply, name);
+  vector_foreach (entry, apply->hosts[0].survey.volumes) {
+    struct apply_volume volume = survey_find_nodes (apply, entry->name);
 
     /* An interrupted command has yet to move this volume. */
     if (survey_changes_arbiter (volume.entries[0]) ||
         survey_changes_arbiter (volume.entries[1]))
       continue;
     for (int i = 0; good && i < CONF_NODES; i++)
-      good = check_node (apply->pair, name,
-                         surveyed_volume (volume.entries[i]).status);
+      good = check_node (apply->pair, entry->name, &volume.entries[i]->status);
   }
   return good;
 }

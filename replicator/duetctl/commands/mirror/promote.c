@@ -3,6 +3,7 @@
  * promote.c: turns copies into ordinary volumes, and back.  life.c decides the
  * order of the steps, and this file runs them.
  */
+#include "duetctl/migrate/migrate.h"
 #include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
@@ -191,7 +192,7 @@ promote_finish (const struct mirror *mirror, bool all)
   bool done = true;
 
   catalog_foreach (mirror, entry)
-    mirror_rescue (AS (entry, entry));
+    old_mirror_rescue (entry);
   catalog_foreach (mirror, entry)
     if (life_allows (entry, LIFE_STEP) && (all || life_goes_back (entry)))
       done &= run_steps (mirror, entry);
