@@ -42,12 +42,15 @@ say_overview (struct http_answer *answer, int stop)
 
   if (!read_overview (&overview, answer, stop))
     return;
-  json_t *json = overview_json (&overview);
+  json_t *json = schema_render (
+    (struct schema_ref){ &overview_whole_schema, &overview });
+  AUTO (raw, history) = {};
 
+  world_file_load_typed (WORLD_HISTORY, AS (raw, &history));
   json_object_update_new (json,
                           json_pack ("{s:o, s:o?}", "samples", samples_list (),
                                      "history",
-                                     world_file_load (WORLD_HISTORY)));
+                                     schema_render (AS (raw, &history))));
   http_json (answer, json);
 }
 

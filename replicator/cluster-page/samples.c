@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/json-lists.h"
+#include "health/cluster-view.h"
 #include "health/overview.h"
 
 enum { INTERVAL_MS = 30000, SAMPLES_MAX = 120 };
@@ -17,32 +18,32 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static json_t *samples;
 
 static json_t *
-describe_host (const json_t *view, const char *name, const json_t *system)
+describe_host (const struct saved_view *view, const struct view_system *system)
 {
-  const json_t *load = json_object_get (system, "load");
+  const struct pool_map pools = cluster_view_pools_of (view, system->host);
+  const struct guest_load *load = &system->load;
   uint64_t used_bytes = 0;
 
   /* A pool that cannot be written reports no free bytes. */
-  object_foreach (pool, room,
-                  json_object_get (json_object_get (view, "pools"), name))
-    if (!is_true (room, "read_only"))
-      used_bytes += number_at (room, "total_bytes") -
-        number_at (room, "free_bytes");
-  return json_pack ("{s:O*, s:O*, s:o}", "read_bytes_per_second",
-                    json_object_get (load, "read_bytes_per_second"),
+  vector_foreach (pool, pools)
+    if (!pool->is_read_only)
+      used_bytes += pool->total_bytes - pool->free_bytes;
+  return json_pack ("{s:o*, s:o*, s:o}", "read_bytes_per_second",
+                    load->exists ? number_json (load->all.read) : NULL,
                     "write_bytes_per_second",
-                    json_object_get (load, "write_bytes_per_second"),
+                    load->exists ? number_json (load->all.write) : NULL,
                     "used_bytes", number_json (used_bytes));
 }
 
 static json_t *
 take_sample (const struct volume_conf *pair)
 {
-  json_auto_t *view = world_file_load (world_file_view_part (pair));
+  AUTO (saved_view, view) = {};
   json_t *hosts = json_object ();
 
-  object_foreach (name, system, json_object_get (view, "systems"))
-    json_object_set_new (hosts, name, describe_host (view, name, system));
+  world_file_load_typed (world_file_view_part (pair), AS (saved_view, &view));
+  vector_foreach (system, view.systems)
+    json_object_set_new (hosts, system->host, describe_host (&view, system));
   return json_pack ("{s:I, s:o}", "time_s", (json_int_t) time (NULL), "hosts",
                     hosts);
 }

@@ -179,6 +179,15 @@ is_given (const struct command_line *line, enum option_id option)
  * text instead.  ANSWER may be NULL.
  */
 static inline bool
+commands_needs_text_typed (const struct command_line *line, bool exists,
+                           struct schema_ref answer)
+{
+  if (exists && is_given (line, OPTION_JSON))
+    terminal_show_json_typed (answer);
+  return exists && !is_given (line, OPTION_JSON);
+}
+
+static inline bool
 commands_needs_text (const struct command_line *line, const json_t *answer)
 {
   if (answer != NULL && is_given (line, OPTION_JSON))
@@ -239,7 +248,7 @@ int run_discard (const struct command_line *line);
 int run_resync (const struct command_line *line);
 int run_verify (const struct command_line *line);
 /* Does NODE, a status, serve alone?  Then a verify reads only its copy. */
-bool verify_has_one_copy (const json_t *node);
+bool verify_has_one_copy (const struct node_state *node);
 int run_verify_repair (const struct command_line *line);
 /* Before a full resync overwrites a copy that is in sync: repairs the primary's
  * bad sectors from it, and keeps its different blocks in a snapshot.

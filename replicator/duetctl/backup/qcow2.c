@@ -99,10 +99,12 @@ SCHEMA_VECTOR (images, LIST, image);
 static struct images
 read_chain (const char *file)
 {
-  return images_take (run_for_json_limited (
-    WORDS ("qemu-img", "info", "-U", "--backing-chain", "-f", "qcow2",
-           "--output=json", qemu_path (file)),
-    LIMIT_SILENT_MS));
+  struct images images = {};
+
+  run_for_struct (WORDS ("qemu-img", "info", "-U", "--backing-chain", "-f",
+                         "qcow2", "--output=json", qemu_path (file)),
+                  LIMIT_SILENT_MS, AS (images, &images));
+  return images;
 }
 
 /* Returns the bitmap of IMAGE whose name begins with START, or NULL. */

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-answers.c: renders the requests about snapshots, and parses the
- * answers of a node.
+ * snapshot-answers.c: the answers of a node about snapshots.
  */
 #include "duetctl/host/files.h"
 #include "duetctl/host/task.h"
-#include "net/control-query.h"
 #include "snapshot.h"
 
 #define SELF snapshot_changes
@@ -25,88 +23,36 @@ SCHEMA_STRUCT (snapshot_done, OBJECT, FIELD_EXISTS (exists),
 #define set_text(field, text) snprintf (field, sizeof field, "%s", text)
 
 struct snapshot_node
-snapshot_node_take (json_t *status)
+snapshot_node_take (struct node_status status)
 {
-  struct node_details details = node_details_of (status);
   struct snapshot_node node = {
-    .has_answered = status != NULL,
-    .state = node_state_of (status),
-    .is_exclusive = details.is_exclusive,
-    .has_space = details.has_space,
-    .size_bytes = details.size_bytes,
-    .used_bytes = details.used_bytes,
-    .snapshot_bytes = node_details_snapshots (status).disk_bytes,
+    .has_answered = status.exists,
+    .state = status.state,
+    .is_exclusive = status.is_exclusive,
+    .has_space = status.space.exists,
+    .size_bytes = status.size_bytes,
+    .used_bytes = status.space.used_bytes,
+    .snapshot_bytes = status.snapshots.disk_bytes,
   };
-  CLEANUP_FREE char *clients = format_text ("%s", "");
+  CLEANUP_FREE char *clients = lists_join (status.clients, ", ");
 
-  list_foreach (name, details.clients)
-    format_append (&clients, name_i == 0 ? "%s" : ", %s",
-                   json_string_value (name));
   set_text (node.clients, clients);
-  set_text (node.volume_id, details.volume_id);
-  set_text (node.node_id, details.node_id);
-  set_text (node.name, details.name);
-  set_text (node.rollback, details.rollback);
-  files_format (node.role, "%s: %s", format_get_text (status, "state"),
-                format_get_text (status, "reason"));
-  json_decref (status);
+  set_text (node.volume_id, status.volume_id);
+  set_text (node.node_id, status.node_id);
+  set_text (node.name, status.name);
+  set_text (node.rollback, status.snapshots.rollback);
+  files_format (node.role, "%s: %s", format_or_dash (status.state_name),
+                format_or_dash (status.reason_text));
+  node_status_clear (&status);
   return node;
-}
-
-json_t *
-snapshot_command (const char *command)
-{
-  return json_pack ("{s:s}", "command", command);
-}
-
-json_t *
-snapshot_request (const char *what, const char *name)
-{
-  return json_pack ("{s:s, s:s, s:s}", "command", "snapshot", "do", what,
-                    "name", name);
-}
-
-json_t *
-snapshot_rollback_request (const char *name, uint64_t size)
-{
-  json_t *request = snapshot_request ("rollback", name);
-
-  set_number (request, "size", size);
-  return request;
-}
-
-json_t *
-snapshot_changes_request (const char *from, const char *to, uint64_t after)
-{
-  return json_pack ("{s:s, s:s, s:s*, s:I}", "command", "changes", "from", from,
-                    "to", to, "after", (json_int_t) after);
-}
-
-json_t *
-snapshot_invalidate_request (struct byte_range range)
-{
-  return json_pack ("{s:s, s:o, s:o}", "command", "invalidate", "offset",
-                    number_json (range.offset), "length",
-                    number_json (range.length));
-}
-
-bool
-snapshot_send_step (struct control_query *query, const char *step,
-                    const char *name)
-{
-  json_auto_t *request = step != NULL
-    ? json_pack ("{s:s}", "do", step)
-    : json_pack ("{s:s, s:s}", "command", "snapshot-group", "name", name);
-
-  return control_query_send (query, request);
 }
 
 int
 snapshot_serve_here (const char *path)
 {
-  json_auto_t *node = ask_status_quietly (path);
+  AUTO (node_status, node) = ask_status_quietly_typed (path);
 
-  return switchover_here (path, node);
+  return switchover_here_typed (path, &node.state);
 }
 
 bool

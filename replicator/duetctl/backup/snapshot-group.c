@@ -136,9 +136,8 @@ static void
 connect_member (struct group *group, struct member *member)
 {
   const char *socket = member->socket;
-  int status;
+  int status = ask_to_typed (socket, REQUEST ("status"));
 
-  schema_take (NO_STRUCT, ask_for_status (socket, &status));
   if (status != EXIT_OK)
     drop (group, member, status);
   else if (!control_query_connect (&member->query, socket, LIMIT_QUERY_S))
@@ -151,7 +150,11 @@ connect_member (struct group *group, struct member *member)
 static void
 send_step (struct member *member, const char *step, const char *name)
 {
-  if (!snapshot_send_step (&member->query, step, name))
+  const struct node_request *request = step != NULL
+    ? REQUEST (NULL, .action = step)
+    : REQUEST ("snapshot-group", .name = name);
+
+  if (!control_query_put (&member->query, AS (node_request, request)))
     shutdown (member->query.fd, SHUT_WR);
   member->awaited = true;
 }
@@ -161,8 +164,8 @@ static void
 receive_answer (struct group *group, struct member *member)
 {
   member->query.length = 0;
-  if (!schema_take (AS (step_answer, &member->answer),
-                    control_query_receive (&member->query))) {
+  if (!control_query_get (&member->query, AS (step_answer, &member->answer),
+                          NO_STRUCT)) {
     lose (group, member);
     return;
   }

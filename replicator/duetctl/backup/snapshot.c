@@ -23,10 +23,10 @@ snapshot_is (const struct snapshot_item *snapshot, const char *word)
 struct snapshot_list
 snapshot_list (const char *path, const char *name, int *status)
 {
-  struct snapshot_list list = snapshot_list_take (
-    ask_and_check (path, snapshot_command ("snapshots"), status));
+  struct snapshot_list list = {};
   AUTO (snapshot_items, others) = {};
 
+  *status = ask_for (path, REQUEST ("snapshots"), AS (snapshot_list, &list));
   for (size_t i = list.items.count; name != NULL && i-- > 0;)
     if (!snapshot_is (&list.items.at[i], name)) {
       vector_add (&others, list.items.at[i]);
@@ -42,9 +42,10 @@ snapshot_ask_changes (const char *path, const char *from, const char *to,
   struct snapshot_changes all = {};
 
   do {
-    AUTO (snapshot_changes, part) = snapshot_changes_take (ask_and_check (
-      path, snapshot_changes_request (from, to, all.next), status));
+    AUTO (snapshot_changes, part) = {};
 
+    *status = ask_for (path, snapshot_changes_request (from, to, all.next),
+                       AS (snapshot_changes, &part));
     if (part.next != 0 && part.next <= all.next) {
       *status = fail_with (EXIT_REFUSED, "the node's answer is invalid.");
       part.exists = false;
@@ -136,7 +137,8 @@ delete_there (const char *path, const char *via, const char *volume,
 {
   const char *const words[] = { "snapshot", what, "--", name, volume, NULL };
   CLEANUP_LOCATION struct location location = location_find (volume);
-  struct snapshot_node node = snapshot_node_take (ask_status_quietly (path));
+  struct snapshot_node node = snapshot_node_take (
+    ask_status_quietly_typed (path));
   int copy = snapshot_copy_of (&location, &node);
   const struct conf_node *peer = copy != -1 ? location.hosts[1 - copy] : NULL;
 
@@ -166,8 +168,8 @@ snapshot_delete (const char *path, const char *volume, const char *what,
   const char *id = name;
 
   if (found.items.count > 0) {
-    done = snapshot_done_take (
-      ask_and_check (path, snapshot_request (what, name), status));
+    *status = ask_for (path, snapshot_request (what, name),
+                       AS (snapshot_done, &done));
     id = found.items.at[found.items.count - 1].id;
   }
   if (*status == EXIT_OK && peer_via != NULL && !units_is_connected (volume))

@@ -14,7 +14,7 @@
 /* ------------------------------------------------------ snapshot-answers.c */
 
 /* What the operations on snapshots need from the status of a node.  See
- * health/node-details.h.
+ * health/node-status.h.
  */
 struct snapshot_node {
   bool has_answered;
@@ -46,25 +46,20 @@ struct snapshot_done {
 SCHEMA_DECLARE (snapshot_changes);
 SCHEMA_DECLARE (snapshot_done);
 
-/* Parses and frees the STATUS of a node, which may be NULL. */
-struct snapshot_node snapshot_node_take (json_t *status);
-/* Returns the request to "create", "delete" or "release" the snapshot NAME. */
-json_t *snapshot_request (const char *what, const char *name);
-/* Begins a rollback to NAME, or ends it if NAME is "".  Unless SIZE is 0, the
+/* Frees STATUS. */
+struct snapshot_node snapshot_node_take (struct node_status status);
+/* The request to "create", "delete" or "release" the snapshot SNAPSHOT. */
+#define snapshot_request(what, snapshot) \
+  REQUEST ("snapshot", .action = what, .name = snapshot)
+/* Begins a rollback to SNAPSHOT, or ends it if that is "".  Unless BYTES is 0, the
  * volume gets that size.
  */
-json_t *snapshot_rollback_request (const char *name, uint64_t size);
-/* Returns the request for one answer, which begins at the offset AFTER. */
-json_t *snapshot_changes_request (const char *from, const char *to,
-                                  uint64_t after);
-json_t *snapshot_invalidate_request (struct byte_range range);
-/* Returns a request without arguments, such as "snapshots". */
-json_t *snapshot_command (const char *command);
+#define snapshot_rollback_request(snapshot, bytes) \
+  REQUEST ("snapshot", .action = "rollback", .name = snapshot, .size = bytes)
+/* The request for one answer, which begins at the offset BEGIN. */
+#define snapshot_changes_request(old, new, begin) \
+  REQUEST ("changes", .from = old, .to = new, .after = begin)
 
-/* Sends a STEP of snapshot-group.c.  With NULL, sends the first one. */
-struct control_query;
-bool snapshot_send_step (struct control_query *query, const char *step,
-                         const char *name);
 /* Like switchover_here. */
 int snapshot_serve_here (const char *path);
 /* The task (task.h) of a rollback.  Both return false if there is none. */

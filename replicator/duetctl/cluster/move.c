@@ -199,7 +199,8 @@ create_snapshot (struct move *move, unsigned round)
   for (int tries = 1; !done && tries <= ATTEMPTS; tries++) {
     if (tries < ATTEMPTS)
       complain_silence (true);
-    done = ask_to (move->control, snapshot_request ("create", name)) == EXIT_OK;
+    done = ask_to_typed (move->control, snapshot_request ("create", name)) ==
+      EXIT_OK;
     if (tries < ATTEMPTS)
       complain_silence (false);
     if (!done)
@@ -211,7 +212,7 @@ create_snapshot (struct move *move, unsigned round)
     return use_other (move, "no snapshot can be created to track the changes");
   strcpy (move->snapshot, name);
   return !move->releases ||
-    ask_to (move->control, snapshot_request ("release", name)) == EXIT_OK;
+    ask_to_typed (move->control, snapshot_request ("release", name)) == EXIT_OK;
 }
 
 static bool
@@ -457,8 +458,9 @@ delete_snapshots (const struct move *move, const char *control)
             move->change.serial);
   list_foreach (one, snapshots)
     if (strncmp (listed_snapshot (one).name, start, strlen (start)) == 0)
-      json_decref (ask_quietly (
-        control, snapshot_request ("delete", listed_snapshot (one).id)));
+      ask_quietly_typed (control,
+                         snapshot_request ("delete", listed_snapshot (one).id),
+                         NO_STRUCT);
 }
 
 static bool

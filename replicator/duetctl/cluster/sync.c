@@ -828,7 +828,10 @@ delete_snapshots (const char *name,
     if (strncmp (listed_snapshot (one).name, MOVE_SNAPSHOT,
                  strlen (MOVE_SNAPSHOT)) == 0) {
       json_auto_t *answer = ask_volume (
-        name, snapshot_request ("delete", listed_snapshot (one).id));
+        name,
+        schema_render (
+          AS (node_request,
+              snapshot_request ("delete", listed_snapshot (one).id))));
 
       done &= answer != NULL;
     }

@@ -292,8 +292,8 @@ verify_skip_reason (const struct target *target, const json_t *node)
       node_state_of (node).state == STATE_BACKUP)
     return "this node is not primary";
   if (is_given (target->line, OPTION_SCHEDULED) &&
-      is_recent (
-        host_check_compared_s (target->volume, node_details_comparison (node))))
+      is_recent (host_check_compared_s (target->volume,
+                                        node_details_comparison (node).time_s)))
     return "it was compared or created in the last 14 days";
   return NULL;
 }
@@ -361,7 +361,8 @@ verify_one (const struct target *target)
   why = verify_skip_reason (target, node);
   if (why != NULL)
     status = skip (target, why);
-  else if (verify_has_one_copy (node))
+  else if (verify_has_one_copy (
+             &(struct node_state[]){ node_state_of (node) }[0]))
     status = check_one_copy (target);
   else
     status = verify_target (target, "comparing");

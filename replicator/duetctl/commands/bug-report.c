@@ -43,9 +43,16 @@ struct report {
   char *top;    /* a temporary folder */
   char *folder; /* the archive's content, below TOP */
   char marker[ID_TEXT];
-  json_t *files, *missing; /* lists of texts */
+  struct strings files, missing;
+  const char *archive;
   bool has_failed;
 };
+
+#define SELF report
+static SCHEMA_STRUCT (report, OBJECT, FIELD (archive, "archive"),
+                      FIELD_OF (strings, files, "files", .always = true),
+                      FIELD_OF (strings, missing, "missing", .always = true));
+#undef SELF
 
 static void
 add_file (struct report *report, const char *name, const char *text)
@@ -53,7 +60,7 @@ add_file (struct report *report, const char *name, const char *text)
   CLEANUP_FREE char *clean = secrets_hide (text);
 
   if (files_save_text (files_text ("%s/%s", report->folder, name), clean, 0600))
-    json_array_append_new (report->files, text_json (name));
+    lists_add_text (&report->files, "%s", name);
   else
     report->has_failed = true;
 }
@@ -61,8 +68,7 @@ add_file (struct report *report, const char *name, const char *text)
 static void
 add_missing (struct report *report, const char *what, const char *why)
 {
-  json_array_append_new (report->missing,
-                         text_json (files_text ("%s: %s", what, why)));
+  lists_add_text (&report->missing, "%s: %s", what, why);
 }
 
 /* Splits the OUTPUT of collect.sh.  No name from there can leave the folder. */
@@ -105,10 +111,11 @@ static void
 end_host (struct report *report, const char *host, struct run_capture call)
 {
   waiting_set_step ("collecting the facts of %s", host);
-  json_auto_t *output = call.child > 0 ? remote_script_end (call) : NULL;
+  CLEANUP_FREE char *output = call.child > 0 ? remote_script_end_typed (call)
+                                             : NULL;
 
   if (output != NULL)
-    add_parts (report, host, json_string_value (output));
+    add_parts (report, host, output);
   else
     add_missing (report, host,
                  call.child > 0 ? "the login or the collection has failed"
@@ -148,9 +155,9 @@ describe (const struct report *report)
 {
   char *text = format_text ("%s", description);
 
-  list_foreach (line, report->missing)
-    format_append (&text, "Missing: %s\n", json_string_value (line));
-  if (json_array_size (report->missing) == 0)
+  vector_foreach (line, report->missing)
+    format_append (&text, "Missing: %s\n", *line);
+  if (report->missing.count == 0)
     format_append (&text, "Nothing is missing.\n");
   return text;
 }
@@ -169,16 +176,12 @@ write_archive (struct report *report, const char *path)
 }
 
 static void
-show_result (const struct command_line *line, const struct report *report,
-             const char *path)
+show_result (const struct command_line *line, const struct report *report)
 {
-  json_auto_t *result = json_pack ("{s:o, s:O, s:O}", "archive",
-                                   text_json (path), "files", report->files,
-                                   "missing", report->missing);
   CLEANUP_FREE char *text = describe (report);
 
-  if (commands_needs_text (line, result))
-    printf ("Wrote %s.  It contains:\n%s", path, text);
+  if (commands_needs_text_typed (line, true, AS (report, report)))
+    printf ("Wrote %s.  It contains:\n%s", report->archive, text);
 }
 
 /* Creates the empty file PATH, and the temporary folder. */
@@ -211,8 +214,7 @@ prepare (struct report *report, const char *path, const char *name)
 int
 run_report (const struct command_line *line)
 {
-  json_auto_t *files = json_array (), *missing = json_array ();
-  struct report report = { .files = files, .missing = missing };
+  struct report report = {};
   char name[64], error[CONF_ERROR];
   time_t now = time (NULL);
   /* A broken pair.conf may be the subject of the report. */
@@ -233,12 +235,14 @@ run_report (const struct command_line *line)
     waiting_show (false);
     files_remove (report.top);
   }
+  lists_set_text (&report.archive, path);
   if (is_written)
-    show_result (line, &report, path);
+    show_result (line, &report);
   else if (is_prepared) {
     unlink (path);
     complain ("%s was not written.", path);
   }
+  schema_clear (AS (report, &report));
   free (report.top);
   free (report.folder);
   return is_written ? EXIT_OK : EXIT_REFUSED;

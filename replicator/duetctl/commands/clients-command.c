@@ -18,9 +18,9 @@ run_clients (const struct command_line *line)
   query.conf = conf = volume_read_conf (query.volume);
   query.peer = volume_other_node (conf);
   if (is_given (line, OPTION_JSON)) {
-    CLEANUP_CLIENTS struct clients hosts = clients_find (&query);
+    AUTO (clients, hosts) = clients_find (&query);
 
-    clients_show_json (&hosts);
+    terminal_show_json_typed (AS (clients, &hosts));
   }
   else
     clients_show (&query);

@@ -13,7 +13,7 @@
 #include "base/fileio.h"
 #include "duetctl/commands.h"
 #include "format/meta.h"
-#include "duetctl/status/status.h"
+#include "duetctl/status/meta-dump.h"
 #include "store/metafile.h"
 
 static const char where[] =
@@ -50,117 +50,6 @@ is_locked (int fd)
   return fcntl (fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
-/* ------------------------------------------------------- values as JSON */
-
-static json_t *
-generation_json (const struct generation *gen)
-{
-  return json_pack (
-    "{s:o, s:o, s:s, s:o, s:o, s:o}", "epoch", number_json (gen->gen.epoch),
-    "id", id_or_null_json (gen->gen.id), "kind",
-    gen_kind_name ((enum gen_kind) gen->kind), "client",
-    id_or_null_json (gen->client), "session",
-    gen->client != 0 ? number_json (gen->session) : json_null (), "made",
-    gen->made_s != 0 ? number_json (gen->made_s) : json_null ());
-}
-
-static json_t *
-attempt_json (const struct gen_record *record)
-{
-  const struct generation *attempt = &record->attempt;
-
-  if (attempt->kind == GEN_NONE)
-    return json_null ();
-  return json_pack ("{s:o, s:o, s:s, s:o}", "epoch",
-                    number_json (attempt->gen.epoch), "id",
-                    id_or_null_json (attempt->gen.id), "kind",
-                    gen_kind_name ((enum gen_kind) attempt->kind), "revision",
-                    number_json (record->attempt_revision));
-}
-
-static json_t *
-history_json (const struct gen_record *record)
-{
-  json_t *history = json_array ();
-
-  for (uint32_t i = 0; i < record->history_count; i++)
-    json_array_append_new (history, generation_json (&record->history[i]));
-  return history;
-}
-
-static json_t *
-members_json (const struct gen_record *record)
-{
-  json_t *members = json_array ();
-
-  if (record->history_count > 0)
-    json_array_append_new (members, id_or_null_json (record->node));
-  if (record->history_count > 0 && record->both)
-    json_array_append_new (members, id_or_null_json (record->peer));
-  return members;
-}
-
-/* Converts a size to JSON.  A size of 0 becomes null. */
-static json_t *
-size_json (uint64_t bytes)
-{
-  return bytes != 0 ? number_json (bytes) : json_null ();
-}
-
-static json_t *
-record_json (const struct gen_record *record)
-{
-  return json_pack (
-    "{s:o, s:o, s:o, s:o, s:o, s:s, s:o, s:o, s:b, s:b, s:b, s:o, s:o, s:o,"
-    " s:o}",
-    "volume", id_or_null_json (record->volume), "node",
-    id_or_null_json (record->node), "peer", id_or_null_json (record->peer),
-    "size_bytes", number_json (record->size), "region_bytes",
-    number_json (record->region_size), "data",
-    gen_data_name ((enum data_state) record->data), "primary",
-    id_or_null_json (record->primary), "members", members_json (record),
-    "answered", (int) record->answered, "discard", (int) record->outdated,
-    "has_data", (int) record->has_data, "history", history_json (record),
-    "attempt", attempt_json (record), "made_bytes",
-    size_json (record->made_size), "growing_to_bytes",
-    size_json (record->grow_to));
-}
-
-/* Returns the fingerprint of the disk, and the number of unreadable bytes. */
-static json_t *
-disk_json (const uint8_t *slot)
-{
-  struct meta_unreadable unreadable;
-  struct meta_disk disk;
-  uint64_t bytes = 0;
-
-  meta_get_disk (slot, &disk);
-  meta_get_unreadable (slot, &unreadable);
-  for (uint32_t i = 0; i < unreadable.count; i++)
-    bytes += unreadable.ranges[i].length;
-  return json_pack ("{s:o, s:o, s:o}", "name", text_or_null_json (disk.name),
-                    "samples", number_json (disk.sample_count),
-                    "unreadable_bytes", number_json (bytes));
-}
-
-/* -------------------------------------------------------- slots, map */
-
-static json_t *
-slot_json (const uint8_t *bytes, bool newest)
-{
-  struct gen_record record;
-  uint64_t sequence;
-  enum meta_reason reason = meta_decode (bytes, &record, &sequence);
-  bool valid = reason == META_OK;
-  bool has_generation = valid && record.history_count > 0;
-
-  return json_pack ("{s:s, s:b, s:o, s:o}", "state", meta_reason_text (reason),
-                    "newest", (int) (valid && newest), "sequence",
-                    valid ? number_json (sequence) : json_null (), "generation",
-                    has_generation ? generation_json (&record.history[0])
-                                   : json_null ());
-}
-
 /* Counts the set bits in PAGE of the region map.  If the page is invalid or all
  * zeros, all of its bits count as set, because a node treats it that way.
  */
@@ -188,93 +77,88 @@ count_regions (int fd, uint32_t page, uint64_t regions, bool *bad)
   return set;
 }
 
-static json_t *
-map_json (int fd, const struct gen_record *record)
+static struct dumped_map
+read_map (int fd, const struct gen_record *record)
 {
-  uint32_t pages = metafile_pages (record->size, record->region_size);
-  uint64_t regions = (record->size - 1) / record->region_size + 1;
-  uint64_t set = 0, bytes;
-  uint32_t bad_pages = 0;
+  struct dumped_map map = {
+    .pages = metafile_pages (record->size, record->region_size),
+    .regions = (record->size - 1) / record->region_size + 1,
+  };
 
-  for (uint32_t i = 0; i < pages; i++) {
+  for (uint32_t i = 0; i < map.pages; i++) {
     bool bad;
 
-    set += count_regions (fd, i, regions, &bad);
-    bad_pages += bad;
+    map.regions_set += count_regions (fd, i, map.regions, &bad);
+    map.bad_pages += bad;
   }
-  bytes = set * record->region_size;
-  return json_pack ("{s:o, s:o, s:o, s:o, s:o}", "pages", number_json (pages),
-                    "bad_pages", number_json (bad_pages), "regions",
-                    number_json (regions), "regions_set", number_json (set),
-                    "dirty_bytes",
-                    number_json (bytes < record->size ? bytes : record->size));
+  map.dirty_bytes = map.regions_set * record->region_size;
+  if (map.dirty_bytes > record->size)
+    map.dirty_bytes = record->size;
+  return map;
 }
 
-/* Reads the whole file, and sets *REASON to the state of its superblock.
- * Returns NULL after printing an error.
- */
-static json_t *
-read_meta (const char *path, enum meta_reason *reason)
+/* Returns false after printing an error. */
+static bool
+read_meta (struct meta_dump *dump)
 {
   uint8_t slots[META_SLOTS * META_SLOT] = { 0 };
-  struct gen_record record;
+  struct meta_unreadable unreadable;
   uint64_t sequence;
   unsigned newest;
-  bool usable;
   /* The file may be a pipe. */
-  CLEANUP_CLOSE int fd = open (path,
+  CLEANUP_CLOSE int fd = open (dump->file,
                                O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 
-  if (!check_file (path, fd))
-    return NULL;
+  if (!check_file (dump->file, fd))
+    return false;
   if (fileio_read_up_to (fd, slots, sizeof slots, 0) == -1)
-    return fail_with (NULL, "%s: cannot read the superblock: %s", path,
+    return fail_with (false, "%s: cannot read the superblock: %s", dump->file,
                       strerror (errno));
-  *reason = meta_newest (slots, &record, &sequence, &newest);
-  usable = *reason == META_OK;
-  return json_pack (
-    "{s:o, s:b, s:s, s:[o, o], s:o, s:o, s:o}", "file", text_json (path),
-    "locked", (int) is_locked (fd), "superblock", meta_reason_text (*reason),
-    "slots", slot_json (slots, usable && newest == 0),
-    slot_json (slots + META_SLOT, usable && newest == 1), "record",
-    usable ? record_json (&record) : json_null (), "disk",
-    usable ? disk_json (slots + newest * META_SLOT) : json_null (), "map",
-    usable ? map_json (fd, &record) : json_null ());
+  dump->is_locked = is_locked (fd);
+  for (unsigned i = 0; i < META_SLOTS; i++)
+    dump->slots[i].reason = meta_decode (
+      slots + i * META_SLOT, &dump->slots[i].record, &dump->slots[i].sequence);
+  dump->reason = meta_newest (slots, &dump->record, &sequence, &newest);
+  if (dump->reason != META_OK)
+    return true;
+  dump->slots[newest].is_newest = true;
+  meta_get_disk (slots + newest * META_SLOT, &dump->disk);
+  meta_get_unreadable (slots + newest * META_SLOT, &unreadable);
+  for (uint32_t i = 0; i < unreadable.count; i++)
+    dump->unreadable_bytes += unreadable.ranges[i].length;
+  dump->map = read_map (fd, &dump->record);
+  return true;
 }
 
 /* ---------------------------------------------------------- for people */
 
+#define ID_OR_DASH(id) ((id) != 0 ? id_text (id, (char[ID_TEXT]){ "" }) : "-")
+
 static void
-show_generation (const json_t *generation)
+show_generation (const struct generation *one)
 {
-  printf ("%" PRIu64 ".%s (%s)", number_at (generation, "epoch"),
-          format_get_text (generation, "id"),
-          format_get_text (generation, "kind"));
+  printf ("%" PRIu64 ".%s (%s)", one->gen.epoch, ID_OR_DASH (one->gen.id),
+          gen_kind_name ((enum gen_kind) one->kind));
 }
 
 static void
-show_slots (const json_t *slots)
+show_slot (unsigned number, const struct dumped_slot *slot)
 {
-  list_foreach (slot, slots) {
-    const json_t *generation = json_object_get (slot, "generation");
-
-    printf ("slot %zu      ", slot_i);
-    if (json_is_integer (json_object_get (slot, "sequence")))
-      printf ("valid, sequence %" PRIu64 ", ", number_at (slot, "sequence"));
-    else
-      printf ("%s", format_get_text (slot, "state"));
-    if (json_is_object (generation))
-      show_generation (generation);
-    else if (json_is_integer (json_object_get (slot, "sequence")))
-      printf ("no generation");
-    if (is_true (slot, "newest"))
-      printf (", the newest");
-    printf ("\n");
+  printf ("slot %u      ", number);
+  if (slot->reason != META_OK) {
+    puts (meta_reason_text (slot->reason));
+    return;
   }
+  printf ("valid, sequence %" PRIu64 ", ", slot->sequence);
+  if (slot->record.history_count > 0)
+    show_generation (&slot->record.history[0]);
+  else
+    printf ("no generation");
+  puts (slot->is_newest ? ", the newest" : "");
 }
 
 static const char *
-data_meaning (const json_t *record)
+data_meaning (const char *data)
 {
   static const char *const meanings[][2] = {
     { "blank", "never part of a volume" },
@@ -284,124 +168,123 @@ data_meaning (const json_t *record)
   };
 
   for (size_t i = 0; i < sizeof meanings / sizeof meanings[0]; i++)
-    if (strcmp (format_get_text (record, "data"), meanings[i][0]) == 0)
+    if (strcmp (data, meanings[i][0]) == 0)
       return meanings[i][1];
   return "-";
 }
 
 static void
-show_record (const json_t *record)
+show_data (const struct gen_record *record)
 {
-  const json_t *attempt = json_object_get (record, "attempt");
-  const char *primary = format_get_text (record, "primary");
+  const char *data = gen_data_name ((enum data_state) record->data);
 
-  printf ("volume      %s, %s in regions of %s\n",
-          format_get_text (record, "volume"), SIZE_AT (record, "size_bytes"),
-          SIZE_AT (record, "region_bytes"));
-  if (number_at (record, "made_bytes") > 0)
-    printf ("            has grown: it had %s at first\n",
-            SIZE_AT (record, "made_bytes"));
-  if (number_at (record, "growing_to_bytes") > 0)
-    printf ("            a growth to %s is not complete\n",
-            SIZE_AT (record, "growing_to_bytes"));
-  printf ("node        %s\n", format_get_text (record, "node"));
-  printf ("peer        %s\n", format_get_text (record, "peer"));
-  printf ("data        %s: %s\n", format_get_text (record, "data"),
-          data_meaning (record));
-  if (is_true (record, "discard"))
+  printf ("data        %s: %s\n", data, data_meaning (data));
+  if (record->outdated)
     printf ("            outdated: discarded, or the peer continued alone\n");
-  if (is_true (record, "has_data"))
+  if (record->has_data)
     printf ("            %s\n",
-            text_is (record, "data", "failed")
+            record->data == DATA_FAILED
               ? "intact: it has all writes that were durable at the failure"
               : "the data file was not empty, so it is not overwritten");
-  printf ("primary     %s%s\n", primary,
-          strcmp (primary, format_get_text (record, "node")) == 0
-            ? " (this node)"
-            : "");
-  status_show_members (stdout, record);
+}
+
+static void
+show_record (const struct gen_record *record)
+{
+  printf ("volume      %s, %s in regions of %s\n", ID_OR_DASH (record->volume),
+          SIZE_OF (record->size), SIZE_OF (record->region_size));
+  if (record->made_size > 0)
+    printf ("            has grown: it had %s at first\n",
+            SIZE_OF (record->made_size));
+  if (record->grow_to > 0)
+    printf ("            a growth to %s is not complete\n",
+            SIZE_OF (record->grow_to));
+  printf ("node        %s\n", ID_OR_DASH (record->node));
+  printf ("peer        %s\n", ID_OR_DASH (record->peer));
+  show_data (record);
+  printf ("primary     %s%s\n", ID_OR_DASH (record->primary),
+          record->primary == record->node ? " (this node)" : "");
+  if (record->history_count == 0)
+    printf ("members     none yet\n");
+  else
+    printf ("members     %s (this node)%s%s\n", ID_OR_DASH (record->node),
+            record->both ? ", " : "",
+            record->both ? ID_OR_DASH (record->peer) : "");
   printf ("answered    %s\n",
-          is_true (record, "answered")
-            ? "yes: this generation has answered a client"
-            : "no: this generation has answered no client");
-  if (json_is_object (attempt)) {
+          record->answered ? "yes: this generation has answered a client"
+                           : "no: this generation has answered no client");
+  if (record->attempt.kind != GEN_NONE) {
     printf ("attempt     ");
-    show_generation (attempt);
+    show_generation (&record->attempt);
     printf (", requested from etcd at revision %" PRIu64 ", not decided\n",
-            number_at (attempt, "revision"));
+            record->attempt_revision);
   }
 }
 
 static void
-show_history (const json_t *history)
+show_history (const struct gen_record *record)
 {
   char when[SIZE_TEXT];
 
-  list_foreach (generation, history) {
-    uint64_t made = number_at (generation, "made");
+  for (uint32_t i = 0; i < record->history_count; i++) {
+    const struct generation *one = &record->history[i];
 
-    printf ("%s", generation_i == 0 ? "history     " : "            ");
-    show_generation (generation);
-    if (made != 0)
-      printf (", made %s", format_time (made, when));
-    if (json_is_string (json_object_get (generation, "client")))
-      printf (", for client %s, session %" PRIu64,
-              format_get_text (generation, "client"),
-              number_at (generation, "session"));
+    printf ("%s", i == 0 ? "history     " : "            ");
+    show_generation (one);
+    if (one->made_s != 0)
+      printf (", made %s", format_time (one->made_s, when));
+    if (one->client != 0)
+      printf (", for client %s, session %" PRIu64, ID_OR_DASH (one->client),
+              (uint64_t) one->session);
     printf ("\n");
   }
 }
 
 static void
-show_map (const json_t *map)
+show_map (const struct dumped_map *map)
 {
-  uint64_t bad = number_at (map, "bad_pages");
-
   printf ("map         %" PRIu64 " of %" PRIu64 " regions set: at most %s may "
           "differ from the peer\n",
-          number_at (map, "regions_set"), number_at (map, "regions"),
-          SIZE_AT (map, "dirty_bytes"));
-  if (bad > 0)
+          map->regions_set, map->regions, SIZE_OF (map->dirty_bytes));
+  if (map->bad_pages > 0)
     printf ("            %" PRIu64 " of %" PRIu64
             " pages are damaged and count as all set\n",
-            bad, number_at (map, "pages"));
+            map->bad_pages, map->pages);
   else
-    printf ("            %" PRIu64 " pages, none damaged\n",
-            number_at (map, "pages"));
+    printf ("            %" PRIu64 " pages, none damaged\n", map->pages);
 }
 
 static void
-show_disk (const json_t *disk)
+show_disk (const struct meta_dump *dump)
 {
-  uint64_t samples = number_at (disk, "samples");
-  bool has_name = json_is_string (json_object_get (disk, "name"));
+  CLEANUP_FREE char *name = lists_copy_text (dump->disk.name);
 
-  printf ("disk        %s%srecognised by %" PRIu64 " blocks\n",
-          has_name ? format_get_text (disk, "name") : "", has_name ? "; " : "",
-          samples);
-  if (number_at (disk, "unreadable_bytes") > 0)
+  printf ("disk        %s%srecognised by %u blocks\n", name,
+          name[0] != '\0' ? "; " : "", (unsigned) dump->disk.sample_count);
+  if (dump->unreadable_bytes > 0)
     printf ("            %" PRIu64 " bytes of the data cannot be read\n",
-            number_at (disk, "unreadable_bytes"));
+            dump->unreadable_bytes);
 }
 
 static void
-show_meta (const json_t *dump)
+show_meta (const struct meta_dump *dump)
 {
-  const json_t *record = json_object_get (dump, "record");
+  CLEANUP_FREE char *file = lists_copy_text (dump->file);
 
   printf (
-    "file        %s, %s\n", format_get_text (dump, "file"),
-    is_true (dump, "locked")
+    "file        %s, %s\n", file,
+    dump->is_locked
       ? "in use by a running node, which may change it at any moment: use "
         "duetctl status instead"
       : "not in use");
-  show_slots (json_object_get (dump, "slots"));
-  if (!json_is_object (record))
+  for (unsigned i = 0; i < META_SLOTS; i++)
+    show_slot (i, &dump->slots[i]);
+  if (dump->reason != META_OK)
     return;
-  show_record (record);
-  show_history (json_object_get (record, "history"));
-  show_disk (json_object_get (dump, "disk"));
-  show_map (json_object_get (dump, "map"));
+  show_record (&dump->record);
+  show_history (&dump->record);
+  show_disk (dump);
+  show_map (&dump->map);
 }
 
 /* If the user specified the data file instead of its metadata file, prints an
@@ -446,16 +329,13 @@ run_dump_meta (const struct command_line *line)
 {
   const char *path = line->words[0];
   bool json = is_given (line, OPTION_JSON);
-  enum meta_reason reason = META_EMPTY;
-  json_auto_t *dump = read_meta (path, &reason);
+  struct meta_dump dump = { .file = path };
 
-  if (dump == NULL || (!json && complain_data_file (path, reason)))
+  if (!read_meta (&dump) || (!json && complain_data_file (path, dump.reason)))
     return EXIT_REFUSED;
-  if (json)
-    terminal_show_json (dump);
-  else
-    show_meta (dump);
-  if (reason != META_OK)
-    complain_unusable (path, reason);
-  return reason == META_OK ? EXIT_OK : EXIT_REFUSED;
+  if (commands_needs_text_typed (line, true, AS (meta_dump, &dump)))
+    show_meta (&dump);
+  if (dump.reason != META_OK)
+    complain_unusable (path, dump.reason);
+  return dump.reason == META_OK ? EXIT_OK : EXIT_REFUSED;
 }

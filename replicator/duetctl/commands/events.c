@@ -15,29 +15,53 @@ struct seen {
   uint64_t number;
 };
 
+struct node_event {
+  const char *source, *what, *state, *text;
+  uint64_t number, time_ms;
+};
+
+VECTOR (node_event_list, struct node_event);
+
+struct node_events {
+  bool exists;
+  const char *boot;
+  struct node_event_list list;
+};
+
+#define SELF node_event
+static SCHEMA_STRUCT (node_event, OBJECT, FIELD_SOURCE (source),
+                      FIELD (what, "what"), FIELD (state, "state"),
+                      FIELD (text, "text"), FIELD (number, "number"),
+                      FIELD (time_ms, "time_ms"));
+#undef SELF
+static SCHEMA_VECTOR (node_event_list, LIST, node_event);
+#define SELF node_events
+SCHEMA_DECLARE (node_events);
+SCHEMA_STRUCT (node_events, OBJECT, FIELD (boot, "boot", KNOWN_IF (exists)),
+               FIELD_OF (node_event_list, list, "events"));
+#undef SELF
+
 static void
-show_event (const json_t *event, bool json)
+show_event (const struct node_event *event, bool json)
 {
-  uint64_t ms = number_at (event, "time_ms");
+  uint64_t ms = event->time_ms;
   char time[SIZE_TEXT];
-  const char *what = format_get_text (event, "what");
 
   if (json) {
-    json_dumpf (event, stdout, JSON_COMPACT | JSON_PRESERVE_ORDER);
-    printf ("\n");
+    puts (event->source);
     return;
   }
   printf ("%s.%03" PRIu64 "  %-10s  ", format_time (ms / 1000, time), ms % 1000,
-          what);
-  if (strcmp (what, "state") == 0)
-    printf ("%s: ", format_get_text (event, "state"));
-  printf ("%s\n", format_get_text (event, "text"));
+          event->what);
+  if (strcmp (event->what, "state") == 0)
+    printf ("%s: ", event->state);
+  printf ("%s\n", event->text);
 }
 
 static void
-show_new (const json_t *answer, struct seen *seen, bool json)
+show_new (const struct node_events *events, struct seen *seen, bool json)
 {
-  const char *boot = format_get_text (answer, "boot");
+  const char *boot = events->boot;
 
   if (strncmp (boot, seen->boot, sizeof seen->boot - 1) != 0) {
     snprintf (seen->boot, sizeof seen->boot, "%s", boot);
@@ -49,8 +73,8 @@ show_new (const json_t *answer, struct seen *seen, bool json)
       return;
     }
   }
-  list_foreach (event, json_object_get (answer, "events")) {
-    uint64_t this = number_at (event, "number");
+  vector_foreach (event, events->list) {
+    uint64_t this = event->number;
 
     if (this <= seen->number)
       continue;
@@ -80,24 +104,21 @@ run_events (const struct command_line *line)
   const char *path = line->socket;
   struct seen seen = { .number = 0 };
   bool away = false;
-  int status;
-  json_t *answer = ask_and_check (
-    path, json_pack ("{s:s}", "command", "events"), &status);
+  AUTO (node_events, events) = {};
+  int status = ask_for (path, REQUEST ("events"), AS (node_events, &events));
 
-  if (answer == NULL)
+  if (status != EXIT_OK)
     return status;
   for (;;) {
-    if (answer == NULL && !away)
+    if (!events.exists && !away)
       complain ("the node cannot be reached; trying again.");
-    away = answer == NULL;
-    if (answer != NULL)
-      show_new (answer, &seen, is_given (line, OPTION_JSON));
-    json_decref (answer);
+    away = !events.exists;
+    if (events.exists)
+      show_new (&events, &seen, is_given (line, OPTION_JSON));
     if (is_given (line, OPTION_ONCE) || ferror (stdout) || is_pipe_closed ())
       return EXIT_OK;
     run_sleep_ms (POLL_MS);
-    answer = ask_quietly (path,
-                          json_pack ("{s:s, s:I}", "command", "events", "after",
-                                     (json_int_t) seen.number));
+    ask_quietly_typed (path, REQUEST ("events", .after = seen.number),
+                       AS (node_events, &events));
   }
 }

@@ -137,7 +137,6 @@ run_health (const struct command_line *line)
 {
   CLEANUP_OVERVIEW struct overview overview = overview_begin ();
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
-  json_auto_t *json = NULL;
 
   if (line->socket != NULL)
     return fail_with (SEVERITY_UNKNOWN,
@@ -152,7 +151,7 @@ run_health (const struct command_line *line)
   }
   all_hosts_judge (&overview, &volumes);
   if (is_given (line, OPTION_JSON))
-    terminal_show_json (json = overview_json_summary (&overview));
+    terminal_show_json_typed (AS (overview, &overview));
   else
     show_verdict (&overview.world, &overview.verdict);
   has_verdict = true;
@@ -165,8 +164,7 @@ commands_guard_health (int (*run) (int argc, char **argv), int argc,
 {
   complain_collect (true);
   int status = run (argc, argv);
-  json_auto_t *messages = complain_take ();
-  const char *why = json_string_value (messages);
+  CLEANUP_FREE char *why = complain_take_typed ();
 
   complain_collect (false);
   if (why[0] != '\0')

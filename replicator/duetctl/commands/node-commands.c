@@ -28,26 +28,26 @@ is_elsewhere (const struct command_line *line)
 
 /* Prints the beginning of a line with the new state of NODE. */
 static void
-show_state (const struct command_line *line, const json_t *node)
+show_state (const struct command_line *line, const struct node_status *node)
 {
   printf ("%s is %s now",
           is_elsewhere (line)
-            ? files_text ("the node on %s", format_get_text (node, "node_name"))
+            ? files_text ("the node on %s", format_or_dash (node->name))
             : "this node",
-          format_get_text (node, "state"));
+          format_or_dash (node->state_name));
 }
 
 int
 run_status (const struct command_line *line)
 {
   int status;
-  json_auto_t *answer = ask_for_status (line->socket, &status);
+  AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
 
-  if (!commands_needs_text (line, answer))
+  if (!commands_needs_text_typed (line, node.exists, AS (node_status, &node)))
     return status;
   if (is_given (line, OPTION_WATCH))
     return status_watch (line->socket, line->times);
-  status_show (stdout, answer);
+  status_show (stdout, &node);
   return status;
 }
 
@@ -57,58 +57,49 @@ run_switchover (const struct command_line *line)
   const char *to = line->options[OPTION_TO];
   char took[SIZE_TEXT];
   int status;
-  json_auto_t *node = ask_for_status (line->socket, &status), *answer = NULL;
+  AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
+  AUTO (node_done, done) = {};
 
-  if (node == NULL)
+  if (!node.exists)
     return status;
-  to = switchover_target (to != NULL ? to : "other", node);
+  to = switchover_target_typed (to != NULL ? to : "other", &node);
   if (to == NULL)
     return EXIT_USAGE;
-  answer = ask_check_answer (
-    switchover_ask (line->socket, to, is_given (line, OPTION_END_PLAIN)),
-    &status);
-  if (commands_needs_text (line, answer)) {
-    show_state (line, json_object_get (answer, "status"));
-    printf ("; it took %s\n",
-            format_duration (number_at (answer, "took_us"), took));
+  status = ask_check_answer_typed (switchover_ask_typed (
+    line->socket, to, is_given (line, OPTION_END_PLAIN), &done));
+  if (commands_needs_text_typed (line, done.exists, AS (node_done, &done))) {
+    show_state (line, &done.status);
+    printf ("; it took %s\n", format_duration (done.took_us, took));
   }
   return status;
 }
 
 /* ---------------------------------------------------- promote, discard */
 
-/* Prints the RANGES in which a promoted copy may have old data. */
 static void
-show_doubt (const json_t *ranges)
+show_answer (const struct command_line *line, const struct node_done *done)
 {
-  if (json_array_size (ranges) > 0)
+  if (!commands_needs_text_typed (line, done->exists, AS (node_done, done)))
+    return;
+  show_state (line, &done->status);
+  printf (": %s\n", format_or_dash (done->status.reason_text));
+  if (done->in_doubt.count > 0)
     printf ("These ranges are in doubt.  They may have old data, so check the "
             "file system:\n");
-  list_foreach (range, ranges)
-    printf ("  %" PRIu64 " bytes at %" PRIu64 "\n", list_number_at (range, 1),
-            list_number_at (range, 0));
-}
-
-static void
-show_answer (const struct command_line *line, const json_t *answer)
-{
-  const json_t *node = json_object_get (answer, "status");
-
-  if (commands_needs_text (line, answer)) {
-    show_state (line, node);
-    printf (": %s\n", format_get_text (node, "reason"));
-    show_doubt (json_object_get (answer, "in_doubt"));
-  }
+  vector_foreach (range, done->in_doubt)
+    printf ("  %" PRIu64 " bytes at %" PRIu64 "\n", range->length,
+            range->offset);
 }
 
 /* Sends REQUEST and prints the new state of the node. */
 static int
-send_command (const struct command_line *line, json_t *request)
+send_command (const struct command_line *line,
+              const struct node_request *request)
 {
-  int status;
-  json_auto_t *answer = ask_and_check (line->socket, request, &status);
+  AUTO (node_done, done) = {};
+  int status = ask_for (line->socket, request, AS (node_done, &done));
 
-  show_answer (line, answer);
+  show_answer (line, &done);
   return status;
 }
 
@@ -118,19 +109,14 @@ send_command (const struct command_line *line, json_t *request)
 static int
 confirm_and_resync (const struct command_line *line, const char *question,
                     int (*prepare) (const struct command_line *),
-                    json_t *request)
+                    const struct node_request *request)
 {
   int status;
 
-  if (!is_given (line, OPTION_YES) && !terminal_confirm (question)) {
-    complain ("nothing was changed.");
-    json_decref (request);
-    return EXIT_REFUSED;
-  }
-  if (prepare != NULL && (status = prepare (line)) != EXIT_OK) {
-    json_decref (request);
+  if (!is_given (line, OPTION_YES) && !terminal_confirm (question))
+    return fail_with (EXIT_REFUSED, "nothing was changed.");
+  if (prepare != NULL && (status = prepare (line)) != EXIT_OK)
     return status;
-  }
   status = send_command (line, request);
   if (status == EXIT_OK && !is_given (line, OPTION_JSON))
     progress_follow_resync (line->socket);
@@ -146,56 +132,54 @@ run_promote (const struct command_line *line)
               "If both nodes are healthy, use duetctl switchover.");
     return EXIT_USAGE;
   }
-  int status;
-  json_auto_t *answer = ask_promote (line->socket, is_given (line, OPTION_YES),
-                                     &status);
+  AUTO (node_done, done) = {};
+  int status = ask_promote_typed (line->socket, is_given (line, OPTION_YES),
+                                  AS (node_done, &done));
 
-  show_answer (line, answer);
+  show_answer (line, &done);
   return status;
 }
 
 static void
-show_loss (const json_t *status)
+show_loss (const struct node_status *status)
 {
-  const json_t *diverged = json_object_get (status, "diverged");
-  uint64_t since = number_at (diverged, "since");
+  uint64_t since = status->diverged.since_s;
   char when[SIZE_TEXT];
 
   printf ("Both copies were written independently.\n"
           "This copy, at node %s, was changed since %s,\n"
           "in at most %" PRIu64 " blocks, %s.  These writes would be lost,\n"
           "and the peer's copy would replace this one.\n",
-          format_node_name (status, format_get_text (status, "node")),
+          node_status_name_of (status, status->node_id),
           since != 0 ? format_time (since, when) : "an unknown time",
-          number_at (diverged, "dirty_blocks"),
-          SIZE_AT (diverged, "dirty_bytes"));
+          status->diverged.dirty_blocks,
+          SIZE_OF (status->diverged.dirty_bytes));
 }
 
 int
 run_discard (const struct command_line *line)
 {
   int status;
-  json_auto_t *answer = ask_for_status (line->socket, &status);
+  AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
 
-  if (answer == NULL)
+  if (!node.exists)
     return status;
-  struct node_state node = node_state_of (answer);
-  enum gate_answer obstacle = gate_facts_ask_discard (&node);
+  enum gate_answer obstacle = gate_facts_ask_discard (&node.state);
 
   /* The user has named this copy, and may give it up although it is in use. */
   if (obstacle == GATE_IN_USE)
     complain ("warning: clients use this copy.  Stop them first.");
-  else if (format_has_reason (answer, REASON_OVERRULED_NO_SNAPSHOT))
+  else if (node.reason == REASON_OVERRULED_NO_SNAPSHOT)
     complain ("warning: no snapshot has the overruled writes of this copy.");
   else if (obstacle != GATE_OPEN)
     return fail_with (
       EXIT_REFUSED,
       "this node is %s, not diverged: there is nothing to discard.",
-      format_get_text (answer, "state"));
-  if (!is_given (line, OPTION_JSON) && node.has_diverged)
-    show_loss (answer);
+      format_or_dash (node.state_name));
+  if (!is_given (line, OPTION_JSON) && node.state.has_diverged)
+    show_loss (&node);
   return confirm_and_resync (line, "Discard this copy?", NULL,
-                             json_pack ("{s:s}", "command", "discard"));
+                             REQUEST ("discard"));
 }
 
 /* Sends the request that has the name of the command. */
@@ -203,7 +187,7 @@ int
 run_request (const struct command_line *line)
 {
   const char *name = line->command->name;
-  int status = send_command (line, json_pack ("{s:s}", "command", name));
+  int status = send_command (line, REQUEST (name));
 
   if (status == EXIT_OK && strcmp (name, "pause") == 0 && cluster_exists ())
     complain ("warning: the pause ends if this node stops, and a rebuild can "
@@ -213,16 +197,14 @@ run_request (const struct command_line *line)
 }
 
 static void
-show_resync_plan (const json_t *status)
+show_resync_plan (const struct node_status *status)
 {
-  const json_t *peer = json_object_get (status, "peer");
-
   printf ("All of the peer's copy, at node %s,\n"
           "would be compared with this one, %s by hash, and what differs is\n"
           "sent.  Until that ends, the peer is not in sync: it cannot take\n"
           "over, and this node serves alone.\n",
-          format_node_name (status, format_get_text (peer, "node")),
-          SIZE_AT (status, "size_bytes"));
+          node_status_name_of (status, status->peer.id),
+          SIZE_OF (status->size_bytes));
 }
 
 int
@@ -235,28 +217,26 @@ run_resync (const struct command_line *line)
                       "known differences are sent automatically.\n"
                       "To compare all data and send what differs, use --full.");
   if (!is_given (line, OPTION_YES)) {
-    json_auto_t *node = ask_for_status (line->socket, &status);
+    AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
 
-    if (node == NULL)
+    if (!node.exists)
       return status;
-    if (!node_state_of (node).is_in_charge && ask_allows_role_change ())
+    if (!node.state.is_in_charge && ask_allows_role_change ())
       return ASK_NOT_PRIMARY;
-    if (!node_state_of (node).is_in_charge)
+    if (!node.state.is_in_charge)
       return fail_with (
         EXIT_REFUSED, "this node is %s, and cannot be the source of a resync.",
-        format_get_text (node, "state"));
-    show_resync_plan (node);
+        format_or_dash (node.state_name));
+    show_resync_plan (&node);
   }
-  return confirm_and_resync (
-    line, "Go on?", verify_prepare_resync,
-    json_pack ("{s:s, s:b}", "command", "resync", "full", 1));
+  return confirm_and_resync (line, "Go on?", verify_prepare_resync,
+                             REQUEST ("resync", .full = true));
 }
 
 int
 run_verify_stop (const struct command_line *line)
 {
-  return send_command (
-    line, json_pack ("{s:s, s:b}", "command", "verify", "stop", 1));
+  return send_command (line, REQUEST ("verify", .stop = true));
 }
 
 /* ----------------------------------------------------------------- wait */
@@ -279,9 +259,9 @@ node_commands_is_wait_condition (const char *word)
 }
 
 static bool
-fulfils (const json_t *status, const char *word)
+fulfils (const struct node_status *status, const char *word)
 {
-  struct node_state node = node_state_of (status);
+  struct node_state node = status->state;
 
   if (strcmp (word, "serving") == 0)
     return node.is_serving;
@@ -308,17 +288,17 @@ refuse_state (const char *word)
 }
 
 static void
-report_timeout (const json_t *status, const char *word)
+report_timeout (const struct node_status *status, const char *word)
 {
-  if (status == NULL)
+  if (!status->exists)
     complain ("gave up waiting for %s: the node cannot be reached.", word);
   else if (!fulfils (status, word))
     complain ("gave up waiting for %s: the node is %s: %s.", word,
-              format_get_text (status, "state"),
-              format_get_text (status, "reason"));
+              format_or_dash (status->state_name),
+              format_or_dash (status->reason_text));
   else
     complain ("gave up waiting for snapshots with one copy: %s.",
-              node_details_snapshots (status).single_names);
+              status->snapshots.single_names);
 }
 
 int
@@ -330,14 +310,13 @@ run_wait (const struct command_line *line)
   if (!node_commands_is_wait_condition (line->words[0]))
     return refuse_state (line->words[0]);
   for (;;) {
-    json_auto_t *status = is_elsewhere (line)
-      ? find_node_status (line->volume)
-      : ask_status_quietly (line->socket);
-    bool reached = fulfils (status, line->words[0]) &&
-      (!is_given (line, OPTION_SNAPSHOTS) ||
-       node_details_snapshots (status).single == 0);
+    AUTO (node_status, status) = is_elsewhere (line)
+      ? find_node_status_typed (line->volume)
+      : ask_status_quietly_typed (line->socket);
+    bool reached = fulfils (&status, line->words[0]) &&
+      (!is_given (line, OPTION_SNAPSHOTS) || status.snapshots.single == 0);
 
-    if (status == NULL && access (line->socket, W_OK) == -1 &&
+    if (!status.exists && access (line->socket, W_OK) == -1 &&
         errno == EACCES) {
       complain_connect (line->socket, errno);
       return EXIT_UNREACHABLE;
@@ -347,10 +326,10 @@ run_wait (const struct command_line *line)
          clock_ms () - began_ms >= line->timeout_ms)) {
       terminal_clear_line ();
       if (!reached)
-        report_timeout (status, line->words[0]);
+        report_timeout (&status, line->words[0]);
       return reached ? EXIT_OK : EXIT_TIMEOUT;
     }
-    progress_show_waiting (&progress, status);
+    progress_show_waiting_typed (&progress, &status);
     run_sleep_ms (WAIT_POLL_MS);
   }
 }

@@ -5,7 +5,8 @@
 #include "duetctl/output/table.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
-#include "duetctl/host/structs.h"
+#include "duetctl/host/files.h"
+#include "duetctl/host/task.h"
 #include "duetctl/backup/snapshot.h"
 
 /* Returns the node on which the snapshot is in the best state, and sets *STATE
@@ -102,28 +103,14 @@ show_snapshots (struct snapshot_items all)
   }
 }
 
-/* Like commands_needs_text, for a RESULT that EXISTS. */
-static bool
-needs_text (const struct command_line *line, bool exists,
-            struct schema_ref result)
-{
-  if (exists && is_given (line, OPTION_JSON))
-    structs_show (result);
-  return exists && !is_given (line, OPTION_JSON);
-}
-
-/* --json prints the node's answer as it is. */
 int
 run_snapshots (const struct command_line *line)
 {
   int status;
-  json_auto_t *answer = ask_and_check (line->socket,
-                                       snapshot_command ("snapshots"), &status);
-  AUTO (snapshot_list, all) = {};
+  AUTO (snapshot_list, all) = snapshot_list (line->socket, NULL, &status);
 
-  if (!commands_needs_text (line, answer))
+  if (!commands_needs_text_typed (line, all.exists, AS (snapshot_list, &all)))
     return status;
-  schema_parse (AS (snapshot_list, &all), answer);
   if (all.items.count == 0)
     fprintf (stderr, "there are no snapshots\n");
   else
@@ -139,7 +126,8 @@ run_changes (const struct command_line *line)
   AUTO (snapshot_changes, changes) = snapshot_ask_changes (
     line->socket, line->words[0], line->words[1], &status);
 
-  if (!needs_text (line, changes.exists, AS (snapshot_changes, &changes)))
+  if (!commands_needs_text_typed (line, changes.exists,
+                                  AS (snapshot_changes, &changes)))
     return status;
   vector_foreach (range, changes.ranges)
     printf ("%" PRIu64 " %" PRIu64 "\n", range->offset, range->length);
@@ -154,14 +142,17 @@ run_snapshot_create (const struct command_line *line)
   const char *name = line->words[0], *volumes = line->options[OPTION_VOLUMES];
   char took[SIZE_TEXT];
   int status;
-  /* The answer of a single node has no parts. */
-  AUTO (snapshot_created, done) = volumes != NULL
-    ? snapshot_group_create (volumes, name, &status)
-    : snapshot_created_take (ask_and_check (
-        line->socket, snapshot_request ("create", name), &status));
+  AUTO (snapshot_created, done) = {};
+
+  if (volumes != NULL)
+    done = snapshot_group_create (volumes, name, &status);
+  else /* the answer of a single node has no parts */
+    status = ask_for (line->socket, snapshot_request ("create", name),
+                      AS (snapshot_created, &done));
   size_t count = done.parts.count;
 
-  if (!needs_text (line, done.exists, AS (snapshot_created, &done)))
+  if (!commands_needs_text_typed (line, done.exists,
+                                  AS (snapshot_created, &done)))
     return status;
   printf ("%s was created", name);
   if (volumes != NULL)
@@ -187,8 +178,8 @@ run_snapshot_delete (const struct command_line *line)
   int status = EXIT_USAGE;
 
   if (line->peer_via == NULL)
-    done = snapshot_done_take (
-      ask_and_check (line->socket, snapshot_request (what, name), &status));
+    status = ask_for (line->socket, snapshot_request (what, name),
+                      AS (snapshot_done, &done));
   else if (line->volume != NULL)
     done = snapshot_delete (line->socket, line->volume, what, name,
                             line->peer_via, &status);
@@ -196,10 +187,30 @@ run_snapshot_delete (const struct command_line *line)
     complain ("--peer-via needs the name of the volume instead of -s.");
   if (status == EXIT_OK && !done.exists)
     return refuse_missing (name);
-  if (needs_text (line, done.exists, AS (snapshot_done, &done)))
+  if (commands_needs_text_typed (line, done.exists, AS (snapshot_done, &done)))
     printf ("%s is %sd\n", name, what);
   return status;
 }
+
+struct deleted_part {
+  const char *volume;
+};
+
+VECTOR (deleted_parts, struct deleted_part);
+
+struct deleted_group {
+  const char *name;
+  struct deleted_parts parts;
+};
+
+#define SELF deleted_part
+static SCHEMA_STRUCT (deleted_part, OBJECT, FIELD (volume, "volume"));
+#undef SELF
+static SCHEMA_VECTOR (deleted_parts, LIST, deleted_part);
+#define SELF deleted_group
+static SCHEMA_STRUCT (deleted_group, OBJECT, FIELD (name, "name"),
+                      FIELD_OF (deleted_parts, parts, "volumes"));
+#undef SELF
 
 int
 run_group_delete (const struct command_line *line)
@@ -208,11 +219,8 @@ run_group_delete (const struct command_line *line)
   const char *name = line->words[0];
   AUTO (pairs,
         sockets) = snapshot_group_sockets (line->options[OPTION_VOLUMES]);
-  json_t *volumes = json_array ();
-  json_auto_t *result = json_pack ("{s:o, s:o}", "name", text_json (name),
-                                   "volumes", volumes);
+  CLEANUP_VECTOR struct deleted_parts parts = {};
   int status, first = sockets.count > 0 ? EXIT_OK : EXIT_USAGE;
-  bool is_found = false;
 
   vector_foreach (socket, sockets) {
     const char *volume = socket->key;
@@ -222,9 +230,8 @@ run_group_delete (const struct command_line *line)
       socket->value, volume, what, name, line->peer_via, &status);
     complain_about (NULL);
     first = first != EXIT_OK ? first : status;
-    is_found |= done.exists;
     if (done.exists)
-      json_array_append_new (volumes, json_pack ("{s:s}", "volume", volume));
+      vector_add (&parts, (struct deleted_part){ volume });
     if (status != EXIT_OK || is_given (line, OPTION_JSON))
       continue;
     if (done.exists)
@@ -232,10 +239,11 @@ run_group_delete (const struct command_line *line)
     else
       printf ("%s: skipped: it has no snapshot %s\n", volume, name);
   }
-  if (first == EXIT_OK && !is_found)
+  if (first == EXIT_OK && parts.count == 0)
     return refuse_missing (name);
   if (first == EXIT_OK && is_given (line, OPTION_JSON))
-    terminal_show_json (result);
+    terminal_show_json_typed (
+      AS (deleted_group, (&(struct deleted_group){ name, parts })));
   return first;
 }
 
@@ -287,7 +295,7 @@ run_rollback_stop (const struct command_line *line)
   bool locks = line->volume != NULL && geteuid () == 0;
   CLEANUP_CLOSE int lock = locks ? task_lock (line->volume, false) : -1;
   int status = !locks || (lock != -1 && check_other_hosts (line->volume))
-    ? ask_to (line->socket, snapshot_request ("rollback", ""))
+    ? ask_to_typed (line->socket, snapshot_request ("rollback", ""))
     : EXIT_REFUSED;
 
   if (status != EXIT_OK)

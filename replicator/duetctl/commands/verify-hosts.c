@@ -11,9 +11,17 @@
 #include "health/cluster-view.h"
 
 struct tally {
-  json_t *equal, *different, *failed; /* lists of names */
+  struct strings equal, different, failed;
   uint64_t began_ms, done_bytes, total_bytes;
 };
+
+#define SELF tally
+SCHEMA_DECLARE (tally);
+SCHEMA_STRUCT (tally, OBJECT,
+               FIELD_OF (strings, equal, "equal", .always = true),
+               FIELD_OF (strings, different, "different", .always = true),
+               FIELD_OF (strings, failed, "not_compared", .always = true));
+#undef SELF
 
 static void
 show_progress (const struct tally *tally, const char *name, size_t number,
@@ -33,11 +41,14 @@ show_progress (const struct tally *tally, const char *name, size_t number,
 static bool
 has_two_copies (const char *name)
 {
-  json_auto_t *status = run_for_json (
-    WORDS (files_text ("/proc/%d/exe", getpid ()), "status", name, "--json"));
-  enum core_state state = node_state_of (status).state;
+  AUTO (node_status, status) = {};
 
-  return node_state_of (status).is_connected &&
+  run_for_struct (
+    WORDS (files_text ("/proc/%d/exe", getpid ()), "status", name, "--json"), 0,
+    AS (node_status, &status));
+  enum core_state state = status.state.state;
+
+  return status.state.is_connected &&
     (state == STATE_PRIMARY || state == STATE_BACKUP);
 }
 
@@ -59,33 +70,27 @@ compare (const struct command_line *line, const char *name)
 }
 
 static void
-show_names (const json_t *names, const char *what)
+show_names (struct strings names, const char *what)
 {
-  if (json_array_size (names) == 0)
-    return;
-  printf ("%s: ", what);
-  format_names (stdout, names);
-  putchar ('\n');
+  CLEANUP_FREE char *all = lists_join (names, ", ");
+
+  if (names.count > 0)
+    printf ("%s: %s\n", what, all);
 }
 
 static int
-conclude (const struct command_line *line, const struct tally *tally)
+conclude (const struct command_line *line, const struct tally *tally,
+          size_t count)
 {
-  json_auto_t *result = json_pack ("{s:O, s:O, s:O}", "equal", tally->equal,
-                                   "different", tally->different,
-                                   "not_compared", tally->failed);
-  size_t equal = json_array_size (tally->equal);
-  size_t count = equal + json_array_size (tally->different) +
-    json_array_size (tally->failed);
-
-  if (commands_needs_text (line, result)) {
-    printf ("%zu of %zu volumes have equal copies.\n", equal, count);
+  if (commands_needs_text_typed (line, true, AS (tally, tally))) {
+    printf ("%zu of %zu volumes have equal copies.\n", tally->equal.count,
+            count);
     show_names (tally->different, "The copies differ");
     show_names (tally->failed, "Not compared");
   }
-  if (json_array_size (tally->different) > 0)
+  if (tally->different.count > 0)
     return EXIT_DIFFERENT;
-  return equal == count ? EXIT_OK : EXIT_REFUSED;
+  return tally->equal.count == count ? EXIT_OK : EXIT_REFUSED;
 }
 
 int
@@ -93,29 +98,25 @@ run_verify_hosts (const struct command_line *line)
 {
   char error[CONF_ERROR];
   CLEANUP_ROWS struct volume_rows rows = cluster_view_list (-1, error);
-  json_auto_t *volumes = rows_json (&rows);
-  json_auto_t *equal = json_array (), *different = json_array ();
-  json_auto_t *failed = json_array ();
-  struct tally tally = { equal, different, failed, .began_ms = clock_ms () };
+  AUTO (tally, tally) = { .began_ms = clock_ms () };
 
-  if (volumes == NULL)
+  if (rows.at == NULL)
     return fail_with (EXIT_REFUSED, "%s.", error);
-  list_foreach (volume, volumes)
-    tally.total_bytes += listed_volume (volume).used_bytes;
-  list_foreach (volume, volumes) {
-    const char *name = listed_volume (volume).name;
-
+  rows_foreach (row, &rows)
+    tally.total_bytes += row->facts.used_bytes;
+  rows_foreach (row, &rows) {
     if (!is_given (line, OPTION_JSON))
-      show_progress (&tally, name, volume_i + 1, json_array_size (volumes));
-    int status = compare (line, name);
+      show_progress (&tally, row->name, (size_t) (row - rows.at) + 1,
+                     rows.count);
+    int status = compare (line, row->name);
 
-    if (status == EXIT_OK && !has_two_copies (name))
+    if (status == EXIT_OK && !has_two_copies (row->name))
       status = EXIT_REFUSED;
-    json_array_append_new (status == EXIT_OK            ? equal
-                             : status == EXIT_DIFFERENT ? different
-                                                        : failed,
-                           text_json (name));
-    tally.done_bytes += listed_volume (volume).used_bytes;
+    lists_add_text (status == EXIT_OK            ? &tally.equal
+                      : status == EXIT_DIFFERENT ? &tally.different
+                                                 : &tally.failed,
+                    "%s", row->name);
+    tally.done_bytes += row->facts.used_bytes;
   }
-  return conclude (line, &tally);
+  return conclude (line, &tally, rows.count);
 }

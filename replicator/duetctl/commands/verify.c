@@ -18,11 +18,11 @@ enum { PROGRESS_MS = 200 };
 
 /* Shows the progress in one line, which is overwritten each time. */
 static void
-show_comparison (const json_t *verify, bool active)
+show_comparison (const struct node_verify *verify, bool active)
 {
-  uint64_t checked = number_at (verify, "checked_bytes");
-  uint64_t total = number_at (verify, "total_bytes");
-  uint64_t speed = number_at (verify, "bytes_per_second");
+  uint64_t checked = verify->checked_bytes;
+  uint64_t total = verify->total_bytes;
+  uint64_t speed = verify->bytes_per_second;
   char rest[SIZE_TEXT];
 
   terminal_clear_line ();
@@ -30,31 +30,29 @@ show_comparison (const json_t *verify, bool active)
     return;
   terminal_show_bar (stdout, "verify", checked, total);
   printf ("of %s, %s/s", SIZE_OF (total), SIZE_OF (speed));
-  if (is_true (verify, "waiting"))
+  if (verify->waits)
     printf (", other volumes go first");
   else if (speed > 0 && total > checked)
     printf (", %s left", format_clock ((total - checked) / speed, rest));
-  if (!is_true (verify, "one_copy"))
-    printf (", %" PRIu64 " differ", number_at (verify, "different_blocks"));
+  if (!verify->is_of_one_copy)
+    printf (", %" PRIu64 " differ", verify->different_blocks);
   fflush (stdout);
 }
 
 static void
-show_ranges (const json_t *verify, const char *key, const char *what)
+show_ranges (struct byte_ranges ranges, const char *what)
 {
-  const json_t *list = json_object_get (verify, key);
-
-  list_foreach (range, list)
-    printf ("%s: %" PRIu64 " bytes at %" PRIu64 "\n", what,
-            list_number_at (range, 1), list_number_at (range, 0));
+  vector_foreach (range, ranges)
+    printf ("%s: %" PRIu64 " bytes at %" PRIu64 "\n", what, range->length,
+            range->offset);
 }
 
 static void
-show_bad_blocks (const json_t *verify)
+show_bad_blocks (const struct node_verify *verify)
 {
-  uint64_t repaired = number_at (verify, "repaired_blocks");
-  uint64_t accepted = number_at (verify, "accepted_blocks");
-  uint64_t lost = number_at (verify, "lost_blocks");
+  uint64_t repaired = verify->repaired_blocks;
+  uint64_t accepted = verify->accepted_blocks;
+  uint64_t lost = verify->lost_blocks;
 
   if (repaired > 0)
     printf ("%" PRIu64 " damaged %s repaired from the other copy\n", repaired,
@@ -70,30 +68,29 @@ show_bad_blocks (const json_t *verify)
             " %s no good copy, and reads there fail.  %s the data from a "
             "backup, or keep the damaged bytes with: duetctl verify --accept",
             lost, lost == 1 ? "block has" : "blocks have",
-            is_true (verify, "one_copy")
+            verify->is_of_one_copy
               ? "If the volume has a second node, start it and verify again.  "
                 "Otherwise restore"
               : "Restore");
 }
 
 static void
-show_result (const json_t *verify)
+show_result (const struct node_verify *verify)
 {
-  uint64_t blocks = number_at (verify, "different_blocks");
-  const char *ended = string_at (verify, "ended");
-  bool one_copy = is_true (verify, "one_copy");
+  uint64_t blocks = verify->different_blocks;
+  const char *ended = verify->why_ended;
+  bool one_copy = verify->is_of_one_copy;
 
-  show_ranges (verify, "differences", "differs");
-  show_ranges (verify, "lost", "no good copy");
-  printf ("%s %s: ", SIZE_AT (verify, "checked_bytes"),
+  show_ranges (verify->differences, "differs");
+  show_ranges (verify->lost, "no good copy");
+  printf ("%s %s: ", SIZE_OF (verify->checked_bytes),
           one_copy ? "checked" : "compared");
   if (one_copy)
     printf ("this is the only current copy, so nothing was compared\n");
   else if (blocks == 0)
-    printf (number_at (verify, "lost_blocks") == 0
-              ? "both copies are the same\n"
-              : "the readable blocks are the same\n");
-  else if (is_true (verify, "repair"))
+    printf (verify->lost_blocks == 0 ? "both copies are the same\n"
+                                     : "the readable blocks are the same\n");
+  else if (verify->repairs)
     printf ("%" PRIu64 " %s sent again\n", blocks,
             blocks == 1 ? "block differed and was"
                         : "blocks differed and were");
@@ -106,19 +103,11 @@ show_result (const json_t *verify)
               one_copy ? "check" : "comparison", ended);
 }
 
-static bool
-is_older_release (const json_t *node)
-{
-  return version_number (text_at (node, "version")) < version_number ("0.9.0");
-}
-
 bool
-verify_has_one_copy (const json_t *node)
+verify_has_one_copy (const struct node_state *node)
 {
-  struct node_state state = node_state_of (node);
-
-  return state.is_in_charge && state.state != STATE_PRIMARY &&
-    !state.is_resyncing;
+  return node->is_in_charge && node->state != STATE_PRIMARY &&
+    !node->is_resyncing;
 }
 
 /* Asks the node on PATH to begin.  Returns the exit status. */
@@ -126,89 +115,96 @@ static int
 begin (const struct command_line *line, const char *path)
 {
   int status;
-  json_auto_t *node = ask_for_status (path, &status);
+  AUTO (node_status, node) = ask_for_status_typed (path, &status);
   bool accept = is_given (line, OPTION_ACCEPT);
   bool repair = is_given (line, OPTION_REPAIR);
 
-  if (node == NULL)
+  if (!node.exists)
     return status;
-  json_t *request = json_pack ("{s:s, s:b, s:I}", "command", "verify", "repair",
-                               repair, "rate", (json_int_t) line->rate);
+  const struct node_request *request = REQUEST (
+    "verify", .repair = repair, .rate = line->rate, .accept = accept,
+    .one_copy = !repair && verify_has_one_copy (&node.state));
 
-  /* A node of 0.8 refuses these keys, so they are sent only if needed. */
-  if (accept)
-    json_object_set_new (request, "accept", json_true ());
-  if (!repair && verify_has_one_copy (node))
-    json_object_set_new (request, "one_copy", json_true ());
-  bool is_new = json_object_size (request) > 3;
-
-  if (is_new && is_older_release (node)) {
-    json_decref (request);
+  if ((accept || request->one_copy) &&
+      version_number (node.version) < version_number ("0.9.0"))
     return fail_with (
       EXIT_REFUSED,
       "the node runs an older release, which cannot %s.  Run duetctl "
       "upgrade%s.",
       accept ? "accept damaged blocks" : "verify one copy",
       accept ? "" : ", or wait until both nodes are in sync");
-  }
-  return ask_to (path, request);
+  return ask_to_typed (path, request);
 }
 
 /* Compares at the primary on PATH.  Sets *RESULT to the node's report, if
  * there is one.  Returns the exit status.
  */
 static int
-compare (const struct command_line *line, const char *path, json_t **result)
+compare (const struct command_line *line, const char *path,
+         struct node_verify *result)
 {
   int status;
   bool active = true, json = is_given (line, OPTION_JSON);
-  json_auto_t *answer = NULL;
+  AUTO (node_status, node) = {};
 
   if ((status = begin (line, path)) != EXIT_OK)
     return status;
   if (!is_given (line, OPTION_ALL))
     progress_watch_interrupt ();
   while (active) {
-    json_decref (answer);
+    node_status_clear (&node);
     run_sleep_ms (PROGRESS_MS);
     if (run_was_interrupted ()) /* only verify --all catches signals */
-      json_decref (ask_quietly (
-        path, json_pack ("{s:s, s:b}", "command", "verify", "stop", 1)));
-    answer = ask_progress (path, &status);
-    if (answer == NULL)
+      ask_quietly_typed (path, REQUEST ("verify", .stop = true), NO_STRUCT);
+    node = ask_progress_typed (path, &status);
+    if (!node.exists)
       return status;
-
-    const json_t *verify = json_object_get (answer, "verify");
-    if (!node_details_comparison (answer).exists)
+    if (!node.verify.exists)
       return fail_with (EXIT_REFUSED,
                         "the node was restarted during the comparison.  "
                         "Run the command again.");
-    active = node_details_comparison (answer).is_active ||
-      node_details_of (answer).has_resync;
+    active = node.verify.is_active || node.resync.exists;
     if (!json)
-      show_comparison (verify, active);
+      show_comparison (&node.verify, active);
     progress_check_interrupt (
       "the nodes continue to compare: duetctl status shows what they find, "
       "duetctl verify --stop ends it.");
   }
 
-  *result = json_incref (json_object_get (answer, "verify"));
-  if (node_details_comparison (answer).is_cancelled)
+  node_verify_set (result, &node.verify);
+  if (result->why_ended != NULL)
     return EXIT_REFUSED;
-  return node_details_comparison (answer).different_blocks == 0 &&
-      number_at (*result, "lost_blocks") == 0
+  return result->different_blocks == 0 && result->lost_blocks == 0
     ? EXIT_OK
     : EXIT_DIFFERENT;
+}
+
+/* What --json prints.  The caller owns both members. */
+struct outcome {
+  struct node_verify verify;
+  const char *snapshot; /* NULL, or the one that has the old content */
+};
+
+#define SELF outcome
+static SCHEMA_STRUCT (outcome, OBJECT, FIELD_INLINE (node_verify, verify),
+                      FIELD (snapshot, "snapshot"));
+#undef SELF
+
+static void
+show_outcome (const struct command_line *line, struct outcome outcome)
+{
+  if (commands_needs_text_typed (line, outcome.verify.exists,
+                                 AS (outcome, &outcome)))
+    show_result (&outcome.verify);
 }
 
 int
 run_verify (const struct command_line *line)
 {
-  json_auto_t *result = NULL;
+  AUTO (node_verify, result) = {};
   int status = compare (line, line->socket, &result);
 
-  if (result != NULL && commands_needs_text (line, result))
-    show_result (result);
+  show_outcome (line, (struct outcome){ result, NULL });
   return status;
 }
 
@@ -226,7 +222,7 @@ create_snapshot (const char *path, char name[CONF_VOLUME])
 
   snprintf (name + length, CONF_VOLUME - length, ".%03ld",
             now.tv_nsec / 1000000);
-  int status = ask_to (path, snapshot_request ("create", name));
+  int status = ask_to_typed (path, snapshot_request ("create", name));
   AUTO (snapshot_list, found) = {};
 
   if (status == EXIT_OK)
@@ -235,7 +231,7 @@ create_snapshot (const char *path, char name[CONF_VOLUME])
       strcmp (found.items.at[0].peer_state, "kept") == 0)
     return EXIT_OK;
   if (found.exists)
-    ask_to (path, snapshot_request ("delete", name));
+    ask_to_typed (path, snapshot_request ("delete", name));
   return fail_with (status != EXIT_OK ? status : EXIT_REFUSED,
                     "nothing was repaired, because no snapshot can keep the "
                     "blocks that would be overwritten.  Check that the copies "
@@ -255,16 +251,16 @@ int
 verify_prepare_resync (const struct command_line *line)
 {
   const char *path = line->socket;
-  json_auto_t *node = ask_status_quietly (path);
+  AUTO (node_status, node) = ask_status_quietly_typed (path);
   char snapshot[CONF_VOLUME];
 
-  if (!node_state_of (node).is_in_sync || !node_state_of (node).is_in_charge)
+  if (!node.state.is_in_sync || !node.state.is_in_charge)
     return EXIT_OK;
   if (!is_given (line, OPTION_JSON))
     printf (
       "First, both copies are read, and their bad sectors are repaired.\n");
   fflush (stdout);
-  const char *name = node_details_of (node).volume_name;
+  const char *name = node.volume_name;
   struct comparison result = compare_copies (
     name[0] != '\0' ? name : "the volume", path, path);
 
@@ -287,20 +283,17 @@ static int
 repair_at_primary (const struct command_line *line, const char *path)
 {
   char snapshot[CONF_VOLUME];
-  json_auto_t *result = NULL;
+  AUTO (node_verify, result) = {};
   int status = create_snapshot (path, snapshot);
 
   if (status != EXIT_OK)
     return status;
   status = compare (line, path, &result);
-  bool is_needed = result == NULL || number_at (result, "different_blocks") > 0;
+  bool is_needed = !result.exists || result.different_blocks > 0;
 
-  if (is_needed)
-    json_object_set_new (result, "snapshot", json_string (snapshot));
-  else
-    ask_to (path, snapshot_request ("delete", snapshot));
-  if (result != NULL && commands_needs_text (line, result))
-    show_result (result);
+  if (!is_needed)
+    ask_to_typed (path, snapshot_request ("delete", snapshot));
+  show_outcome (line, (struct outcome){ result, is_needed ? snapshot : NULL });
   if (is_needed)
     show_snapshot (line, snapshot);
   return status;
@@ -311,10 +304,10 @@ static int
 repair_from (const struct command_line *line, const char *path)
 {
   int status;
-  json_auto_t *node = ask_for_status (path, &status);
-  struct node_state state = node_state_of (node);
+  AUTO (node_status, node) = ask_for_status_typed (path, &status);
+  struct node_state state = node.state;
 
-  if (node == NULL)
+  if (!node.exists)
     return status;
   if (!state.is_in_sync || state.is_verifying)
     return fail_with (
@@ -322,11 +315,12 @@ repair_from (const struct command_line *line, const char *path)
       state.is_verifying
         ? "a comparison runs.  Wait for its end, or run: duetctl verify --stop"
         : "the copies are not in sync.  Wait for that: duetctl wait insync");
-  if (!state.is_in_charge && (status = switchover_here (path, node)) != EXIT_OK)
+  if (!state.is_in_charge &&
+      (status = switchover_here_typed (path, &state)) != EXIT_OK)
     return status;
   status = repair_at_primary (line, path);
   if (state.peer_is_in_charge)
-    json_decref (switchover_ask (path, "peer", false));
+    switchover_ask_typed (path, "peer", false, NULL);
   return status;
 }
 
@@ -354,11 +348,11 @@ run_verify_repair (const struct command_line *line)
 {
   const char *from = line->options[OPTION_FROM];
   int status;
-  json_auto_t *node = ask_for_status (line->socket, &status);
-  const char *here = node_details_of (node).name;
-  const char *there = node_details_of (node).peer_name;
+  AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
+  const char *here = node.name;
+  const char *there = node.peer.name;
 
-  if (node == NULL)
+  if (!node.exists)
     return status;
   /* Nodes that were started by hand on one machine can have the same name. */
   bool is_here = from != NULL && names_is_host (from, here);

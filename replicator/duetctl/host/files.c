@@ -129,6 +129,15 @@ files_load_typed (const char *path, struct schema_ref content)
 }
 
 bool
+files_load_valid (const char *path, struct schema_ref content)
+{
+  AUTO (raw, raw) = {};
+
+  files_load_typed (path, AS (raw, &raw));
+  return schema_take (content, schema_render (AS (raw, &raw)));
+}
+
+bool
 files_save_typed (const char *path, struct schema_ref content)
 {
   json_auto_t *json = schema_render (content);

@@ -39,6 +39,15 @@ bool files_is_in_pool (const char *path);
 struct strings files_glob_typed (const char *pattern);
 /* Returns false without a message if the file cannot be read, or is no JSON. */
 bool files_load_typed (const char *path, struct schema_ref content);
+/* The same, and also returns false if the table finds it invalid. */
+bool files_load_valid (const char *path, struct schema_ref content);
+/* Returns the struct NAME that files_load finds. */
+#define files_read(name, path)                     \
+  __extension__({                                  \
+    struct name content_ = {};                     \
+    files_load_typed (path, AS (name, &content_)); \
+    content_;                                      \
+  })
 bool files_save_typed (const char *path, struct schema_ref content);
 bool files_publish_typed (const char *path, struct schema_ref content);
 /* Returns an array with the paths that match PATTERN. */

@@ -48,11 +48,9 @@ access_key (const char *name, bool renews, const char **public_key)
     run_program (create);
   /* ssh refuses a key beside the public part of another one. */
   unlink (files_text ("%s.pub", path));
-  *public_key = fileio_commit (path) == 0
-    ? schema_take_text (run_for_text (derive, "", 0))
-    : NULL;
-  char *key = *public_key != NULL ? schema_take_text (conf_files_text (path))
-                                  : NULL;
+  *public_key = fileio_commit (path) == 0 ? run_for_text_typed (derive, "", 0)
+                                          : NULL;
+  char *key = *public_key != NULL ? conf_files_text_typed (path) : NULL;
 
   if (renews)
     unlink (path);
@@ -85,11 +83,10 @@ struct strings
 access_host_keys (void)
 {
   struct strings keys = {};
-  AUTO (strings,
-        paths) = strings_take (files_glob ("/etc/ssh/ssh_host_*_key.pub"));
+  AUTO (strings, paths) = files_glob_typed ("/etc/ssh/ssh_host_*_key.pub");
 
   vector_foreach (path, paths) {
-    char *key = schema_take_text (conf_files_text (*path));
+    char *key = conf_files_text_typed (*path);
 
     if (key != NULL)
       vector_add (&keys, key);
@@ -108,7 +105,7 @@ access_save (const char *name, const char *private_key,
       if ((*key)[0] != '\0')
         format_append (&text, HOST_ALIAS " %.*s\n", i,
                        (int) strcspn (*key, "\n"), *key);
-  return files_save (mirror_path (name, KEY_FILE ".pub"), NULL) &&
+  return files_save_typed (mirror_path (name, KEY_FILE ".pub"), NO_STRUCT) &&
     files_save_text (mirror_path (name, KEY_FILE), private_key, 0600) &&
     files_save_text (mirror_path (name, HOSTS_FILE), text, 0600);
 }
@@ -116,8 +113,8 @@ access_save (const char *name, const char *private_key,
 bool
 access_remove (const char *name)
 {
-  return files_save (mirror_path (name, KEY_FILE), NULL) &&
-    files_save (mirror_path (name, KEY_FILE ".pub"), NULL) &&
+  return files_save_typed (mirror_path (name, KEY_FILE), NO_STRUCT) &&
+    files_save_typed (mirror_path (name, KEY_FILE ".pub"), NO_STRUCT) &&
     access_authorize (name, NULL);
 }
 

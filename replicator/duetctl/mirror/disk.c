@@ -74,8 +74,8 @@ const struct schema_ref disk_mark = {
 struct strings
 disk_copies (const char *name)
 {
-  AUTO (strings, paths) = strings_take (
-    files_glob (files_text (DATA_FOLDER "/%s.*.[0-9]*.img", name)));
+  AUTO (strings, paths) = files_glob_typed (
+    files_text (DATA_FOLDER "/%s.*.[0-9]*.img", name));
   struct strings copies = {};
 
   vector_foreach (path, paths) {
@@ -127,7 +127,7 @@ disk_load_catalog (struct mirror *mirror)
   const char *path = data_path (mirror, MIRRORS_CATALOG);
   const char *role_path = mirror_path (mirror->name, MIRRORS_CATALOG);
   struct catalog *catalog = disk_new_catalog ();
-  bool is_whole = schema_take (AS (catalog, catalog), files_load (path));
+  bool is_whole = files_load_valid (path, AS (catalog, catalog));
   bool has_role = files_exists (role_path);
   bool has_disk = files_exists (data_path (mirror, "")) ||
     ((has_role || !mirror->settings.exists) && has_states (mirror->name));
@@ -140,8 +140,7 @@ disk_load_catalog (struct mirror *mirror)
   }
   mirror->lacks_disk = has_role && !has_disk;
   disk_free_catalog (mirror->catalog);
-  if (!is_whole &&
-      !schema_take (AS (catalog, catalog), files_load (role_path))) {
+  if (!is_whole && !files_load_valid (role_path, AS (catalog, catalog))) {
     disk_free_catalog (catalog);
     catalog = has_role || has_disk ? disk_new_catalog () : NULL;
   }
@@ -154,8 +153,8 @@ disk_save_catalog (const struct mirror *mirror)
 {
   disk_make_room (mirror, false);
   mirror->catalog->format = MIRROR_FORMAT;
-  return structs_save (data_path (mirror, MIRRORS_CATALOG),
-                       AS (catalog, mirror->catalog));
+  return files_save_typed (data_path (mirror, MIRRORS_CATALOG),
+                           AS (catalog, mirror->catalog));
 }
 
 bool
@@ -169,8 +168,8 @@ disk_save_role (const struct mirror *mirror)
   struct catalog role = { MIRROR_FORMAT, promoted,
                           .record = mirror->catalog->record };
 
-  return structs_save (mirror_path (mirror->name, MIRRORS_CATALOG),
-                       (struct schema_ref){ &role_schema, &role });
+  return files_save_typed (mirror_path (mirror->name, MIRRORS_CATALOG),
+                           (struct schema_ref){ &role_schema, &role });
 }
 
 /* ----------------------------------------------------------------- states */
@@ -186,8 +185,7 @@ bool
 disk_read (const struct mirror *mirror, const struct entry *entry,
            uint64_t time, enum disk_file file, struct schema_ref content)
 {
-  return schema_take (content,
-                      files_load (state_path (mirror, entry, time, file)));
+  return files_load_valid (state_path (mirror, entry, time, file), content);
 }
 
 bool
@@ -198,7 +196,7 @@ disk_write (const struct mirror *mirror, const struct entry *entry,
 
   disk_make_room (mirror, false);
   return (content.type == NULL && !files_exists (path)) ||
-    structs_save (path, content);
+    files_save_typed (path, content);
 }
 
 bool
@@ -270,6 +268,6 @@ disk_make_room (const struct mirror *mirror, bool is_command)
 
   for (int i = 0; i < (is_command ? 2 : 1); i++)
     if (!has_room (RESERVE_BYTES / 2))
-      files_save (reserve_path (mirror, i), NULL);
+      files_save_typed (reserve_path (mirror, i), NO_STRUCT);
   return is_full;
 }

@@ -366,7 +366,7 @@ line_receive (struct line *line, struct schema_ref message,
   AUTO (message_error, error) = {};
   uint8_t head[HEAD];
 
-  schema_take (message, NULL);
+  schema_read (message, NULL);
   line->until_ms = clock_ms () + MESSAGE_MS;
   if (!read_head (line, head) ||
       !read_all (line, line->text, get_u32 (head + 1)) ||
@@ -383,7 +383,7 @@ line_receive (struct line *line, struct schema_ref message,
     *payload = (struct line_payload){ line->payload, length };
   if (error.text == NULL)
     return true;
-  schema_take (message, NULL);
+  schema_read (message, NULL);
   lists_set_text (&error.text, error.text); /* makes it printable */
   return fail_with (false, "%s", error.text);
 }

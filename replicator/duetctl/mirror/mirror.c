@@ -33,7 +33,7 @@ mirror_read (struct mirror *mirror, const char *name)
   if (!mirror_check_name (name))
     return false;
   mirror->name = name;
-  schema_take (AS (mirror_settings, &mirror->settings), files_load (path));
+  files_load_valid (path, AS (mirror_settings, &mirror->settings));
   if (access (path, R_OK) == 0 || errno == ENOENT)
     return old_mirror_convert (name) && disk_load_catalog (mirror);
   return fail_with (false, "%s cannot be read: %s", path, strerror (errno));
@@ -77,22 +77,21 @@ mirror_save_report (const struct mirror *mirror,
                     const struct mirror_report *report)
 {
   return !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS)) ||
-    structs_publish (mirror_path (mirror->name, MIRRORS_REPORT),
-                     AS (mirror_report, report));
+    files_publish_typed (mirror_path (mirror->name, MIRRORS_REPORT),
+                         AS (mirror_report, report));
 }
 
 struct mirror_report
 mirror_read_report (const struct mirror *mirror)
 {
-  return mirror_report_take (
-    files_load (mirror_path (mirror->name, MIRRORS_REPORT)));
+  return files_read (mirror_report, mirror_path (mirror->name, MIRRORS_REPORT));
 }
 
 bool
 mirror_save_settings (const struct mirror *mirror)
 {
-  return structs_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
-                          AS (mirror_settings, &mirror->settings));
+  return files_publish_typed (mirror_path (mirror->name, MIRRORS_SETTINGS),
+                              AS (mirror_settings, &mirror->settings));
 }
 
 /* ------------------------------------------------------------------- lock */

@@ -13,7 +13,8 @@
 #include "health/mirror-files.h"
 #include "health/mirrors.h"
 #include "duetctl/backup/snapshot.h"
-#include "duetctl/host/structs.h"
+#include "duetctl/host/files.h"
+#include "duetctl/host/task.h"
 
 enum {
   MIRROR_NAME = 25,  /* longest name, with its zero byte */
@@ -46,7 +47,7 @@ struct mirror {
 #define mirror_path(name, file) files_text (MIRRORS_FOLDER "/%s/%s", name, file)
 
 /* Like complain_take.  The caller frees the text. */
-#define mirror_take_error() schema_take_text (complain_take ())
+#define mirror_take_error() complain_take_typed ()
 
 bool mirror_check_name (const char *name);
 /* For mirror_read, the mirror need not exist.  For mirror_open_catalog, this
@@ -148,7 +149,8 @@ uint64_t mirror_changed_bytes (const char *volume, const char *snapshot,
   (mirror_changed_bytes (volume, snapshot, UINT64_MAX) == 0)
 struct snapshot_node mirror_status (const char *volume);
 /* The same without a message, and from any node (find_node_status). */
-#define mirror_any_status(volume) snapshot_node_take (find_node_status (volume))
+#define mirror_any_status(volume) \
+  snapshot_node_take (find_node_status_typed (volume))
 struct snapshot_list mirror_snapshots (const char *volume);
 /* WHAT is "create", "delete" or "release". */
 bool mirror_snapshot (const char *volume, const char *what, const char *name);

@@ -99,8 +99,9 @@ mirror_changes (const char *volume, const char *old, const char *new,
 
   if (begin + MIRROR_WINDOW < end) {
     complain_silence (true);
-    listed = snapshot_changes_take (
-      ask_volume_current (volume, snapshot_changes_request (old, new, begin)));
+    ask_volume_current_typed (volume,
+                              snapshot_changes_request (old, new, begin),
+                              AS (snapshot_changes, &listed));
     complain_silence (false);
   }
   uint64_t rest = !listed.exists ? begin : listed.next != 0 ? listed.next : end;
@@ -170,32 +171,37 @@ mirror_next_extent (const struct plan *plan, uint64_t at)
 struct snapshot_node
 mirror_status (const char *volume)
 {
-  return snapshot_node_take (
-    ask_volume_current (volume, snapshot_command ("status")));
+  struct node_status status = {};
+
+  ask_volume_current_typed (volume, REQUEST ("status"),
+                            AS (node_status, &status));
+  return snapshot_node_take (status);
 }
 
 struct snapshot_list
 mirror_snapshots (const char *volume)
 {
-  return snapshot_list_take (
-    ask_volume_current (volume, snapshot_command ("snapshots")));
+  struct snapshot_list list = {};
+
+  ask_volume_current_typed (volume, REQUEST ("snapshots"),
+                            AS (snapshot_list, &list));
+  return list;
 }
 
 bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
   WATCHDOG (volume);
-  return schema_take (
-    NO_STRUCT, ask_volume_current (volume, snapshot_request (what, name)));
+  return ask_volume_current_typed (volume, snapshot_request (what, name),
+                                   NO_STRUCT);
 }
 
 bool
 mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 {
   WATCHDOG (volume);
-  return schema_take (
-    NO_STRUCT,
-    ask_volume_current (volume, snapshot_rollback_request (name, size)));
+  return ask_volume_current_typed (
+    volume, snapshot_rollback_request (name, size), NO_STRUCT);
 }
 
 uint64_t

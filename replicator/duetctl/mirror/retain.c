@@ -44,7 +44,7 @@ add_rule (struct mirror_rules *rules, const char *text)
 struct mirror_rules
 retain_parse (const char *text)
 {
-  AUTO (strings, words) = strings_take (list_split (text));
+  AUTO (strings, words) = lists_split (text);
   struct mirror_rules rules = {};
   uint64_t total = 0;
 

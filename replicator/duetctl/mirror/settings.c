@@ -23,7 +23,7 @@
 struct pairs
 settings_of (const struct volume_conf *conf, bool all)
 {
-  AUTO (strings, chosen) = strings_take (list_split (CHOSEN));
+  AUTO (strings, chosen) = lists_split (CHOSEN);
   struct pairs lines = {};
 
   for (const struct conf_line *line = conf->lines;
@@ -38,7 +38,7 @@ settings_of (const struct volume_conf *conf, bool all)
 static void
 add_restorable (struct pairs *lines, struct pairs settings)
 {
-  AUTO (strings, keys) = strings_take (list_split (RESTORED));
+  AUTO (strings, keys) = lists_split (RESTORED);
 
   vector_foreach (key, keys) {
     CLEANUP_FREE char *value = lists_copy_text (lists_get (settings, *key));

@@ -51,8 +51,7 @@ find_open (struct pairs stored, struct pairs described)
 static struct pairs
 load_open (const char *name)
 {
-  AUTO (pairs,
-        stored) = pairs_take (files_load (mirror_path (name, KEYS_FILE)));
+  AUTO (pairs, stored) = files_read (pairs, mirror_path (name, KEYS_FILE));
 
   return stored.count > 0 ? find_open (stored, (struct pairs){})
                           : (struct pairs){};
@@ -62,11 +61,11 @@ void
 source_login_note (const char *name, struct pairs keys)
 {
   const char *path = mirror_path (name, KEYS_FILE);
-  AUTO (pairs, stored) = pairs_take (files_load (path));
+  AUTO (pairs, stored) = files_read (pairs, path);
   AUTO (pairs, open) = find_open (stored, keys);
 
   if (open.count > 0 && !schema_equal (AS (pairs, &open), AS (pairs, &stored)))
-    structs_save (path, AS (pairs, &open));
+    files_save_typed (path, AS (pairs, &open));
 }
 
 static struct strings
@@ -126,9 +125,9 @@ has_sudoer (void)
 static bool
 is_witness (void)
 {
-  AUTO (strings, all) = strings_take (files_glob ("/var/lib/duet-witness/*/"));
-  AUTO (strings, members) = strings_take (
-    files_glob ("/var/lib/duet-witness/*/member-of-cluster"));
+  AUTO (strings, all) = files_glob_typed ("/var/lib/duet-witness/*/");
+  AUTO (strings, members) = files_glob_typed (
+    "/var/lib/duet-witness/*/member-of-cluster");
 
   return all.count > members.count;
 }

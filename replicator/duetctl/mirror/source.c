@@ -105,8 +105,8 @@ add_guest (struct message_snapshot *snapshot, const char *volume)
 {
   AUTO (numbers, guests) = mirror_guests (&volume, 1);
   uint64_t number = guests.at[0];
-  AUTO (strings, paths) = strings_take (
-    files_glob (files_text (GUESTS_FOLDERS "/%" PRIu64 ".conf", number)));
+  AUTO (strings, paths) = files_glob_typed (
+    files_text (GUESTS_FOLDERS "/%" PRIu64 ".conf", number));
   struct textfile file = { .text = NULL };
 
   if (number == 0 || paths.count == 0)

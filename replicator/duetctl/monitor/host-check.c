@@ -16,6 +16,7 @@
 #include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"
 #include "duetctl/record/record.h"
+#include "health/node-findings.h"
 #include "monitor.h"
 
 enum {
@@ -48,11 +49,9 @@ modified_s (const char *path)
   files_text (MONITOR_FOLDER "/%s.unverified", (volume)->name)
 
 uint64_t
-host_check_compared_s (const struct volume *volume,
-                       struct node_comparison comparison)
+host_check_compared_s (const struct volume *volume, uint64_t time_s)
 {
-  return comparison.time_s != 0 ? comparison.time_s
-                                : modified_s (volume->conf->path);
+  return time_s != 0 ? time_s : modified_s (volume->conf->path);
 }
 
 static void
@@ -94,9 +93,7 @@ check_verify (struct findings *findings, const struct volume *volume,
 {
   if (status->state.is_in_charge &&
       modified_s (failure_path (volume)) >
-        host_check_compared_s (
-          volume,
-          (struct node_comparison){ .time_s = status->compared.time_s }))
+        host_check_compared_s (volume, status->compared.time_s))
     findings_note (findings, FINDING_UNVERIFIED, volume->name);
 }
 
@@ -313,10 +310,11 @@ static void
 check_tasks (struct search *search)
 {
   for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
-    json_auto_t *names = kind != TASK_PLACE ? task_list (kind) : NULL;
+    AUTO (strings, names) = kind != TASK_PLACE ? task_list_typed (kind)
+                                               : (struct strings){};
 
-    list_foreach (one, names) {
-      const char *name = json_string_value (one);
+    vector_foreach (one, names) {
+      const char *name = *one;
 
       if (search->previous == NULL || !task_is_locked (name))
         findings_note (search->findings, FINDING_TASK, name,
@@ -365,7 +363,7 @@ void
 host_check (struct world_sources *sources, const struct settings *settings,
             const struct volumes *volumes, const struct findings *previous)
 {
-  json_auto_t *mirrors = mirrors_list ();
+  AUTO (mirror_rows, mirrors) = mirrors_rows ();
   g_autoptr (GHashTable) locked = g_hash_table_new (g_str_hash, g_str_equal);
   struct search search = { settings, previous, &sources->findings, locked };
 
@@ -391,5 +389,5 @@ host_check (struct world_sources *sources, const struct settings *settings,
     check_mounted (&search, NULL, POOL_DEFAULT);
     pool_health_add_findings (search.findings, sources->pair);
   }
-  findings_json_merge_mirrors (search.findings, mirrors);
+  node_findings_add_mirrors (search.findings, mirrors);
 }

@@ -49,8 +49,7 @@ bool host_check_is_disabled (const struct volume *volume);
 /* Returns the Unix time of the last COMPARISON of the copies of VOLUME.  If
  * there was none, returns the time at which VOLUME.conf was written.
  */
-uint64_t host_check_compared_s (const struct volume *volume,
-                                struct node_comparison comparison);
+uint64_t host_check_compared_s (const struct volume *volume, uint64_t time_s);
 /* Records whether the monthly verify has FAILED to compare VOLUME. */
 void host_check_record_verify (const struct volume *volume, bool failed);
 /* When the monthly verify has last read the only copy of VOLUME; 0: never. */

@@ -16,10 +16,10 @@
 static void
 check_mirror (struct findings *findings, const char *name)
 {
-  AUTO (mirror_settings, settings) = mirror_settings_take (
-    files_load (mirror_path (name, MIRRORS_SETTINGS)));
-  AUTO (mirror_report, report) = mirror_report_take (
-    files_load (mirror_path (name, MIRRORS_REPORT)));
+  AUTO (mirror_settings, settings) = files_read (
+    mirror_settings, mirror_path (name, MIRRORS_SETTINGS));
+  AUTO (mirror_report, report) = files_read (
+    mirror_report, mirror_path (name, MIRRORS_REPORT));
   bool is_mirror = files_exists (mirror_path (name, MIRRORS_CATALOG));
   AUTO (strings, present) = is_mirror ? source_login_list (name)
                                       : (struct strings){};
@@ -35,14 +35,35 @@ check_mirror (struct findings *findings, const char *name)
                    record_stored ()->retired[0].name);
 }
 
+struct pve_node {
+  const char *name;
+  uint64_t online;
+};
+
+VECTOR (pve_nodes, struct pve_node);
+
+struct pve_members {
+  struct pve_nodes nodes;
+};
+
+#define SELF pve_node
+static SCHEMA_STRUCT (pve_node, OBJECT, FIELD_KEY (name),
+                      FIELD (online, "online"));
+#undef SELF
+static SCHEMA_VECTOR (pve_nodes, MAP, pve_node);
+#define SELF pve_members
+SCHEMA_DECLARE (pve_members);
+SCHEMA_STRUCT (pve_members, OBJECT, FIELD_OF (pve_nodes, nodes, "nodelist"));
+#undef SELF
+
 /* A running member of the Proxmox cluster needs its login. */
 static bool
 is_online_in_proxmox (const char *name)
 {
-  json_auto_t *members = files_load ("/etc/pve/.members");
-  const json_t *nodes = json_object_get (members, "nodelist");
+  AUTO (pve_members, members) = files_read (pve_members, "/etc/pve/.members");
+  const struct pve_node *node = vector_find (members.nodes, name, name);
 
-  return number_at (json_object_get (nodes, name), "online") != 0;
+  return node != NULL && node->online != 0;
 }
 
 /* Proxmox VE manages the logins of its hosts, and keeps that of a deleted node.
@@ -74,12 +95,11 @@ open_logins_add (struct findings *findings)
 
   if (geteuid () != 0 || record_retires_this_host ())
     return;
-  json_auto_t *paths = files_glob (MIRRORS_FOLDER "/*/" MIRRORS_SETTINGS);
+  AUTO (strings,
+        paths) = files_glob_typed (MIRRORS_FOLDER "/*/" MIRRORS_SETTINGS);
 
-  list_foreach (path, paths)
-    check_mirror (
-      findings,
-      basename (dirname (files_text ("%s", json_string_value (path)))));
+  vector_foreach (path, paths)
+    check_mirror (findings, basename (dirname (files_text ("%s", *path))));
   for (size_t i = 0; i < record->retired_count && root_keys_are_shared (); i++)
     check_proxmox (findings, &record->retired[i]);
 }

@@ -441,15 +441,15 @@ check_unused_there (const struct takeover *takeover)
 {
   const char *name = takeover->name, *other = takeover->other_name;
   const char *via = takeover->request->peer_via;
-  CLEANUP_CLIENTS struct clients there = { .count = 1 };
+  AUTO (clients, there) = {};
 
   if (takeover->request->other != OTHER_ONLINE || via == NULL)
     return true;
 
-  bool answers = clients_ask_host (&there.hosts[0], name, via,
+  bool answers = clients_ask_host (&there, name, via,
                                    volume_other_node (takeover->conf));
 
-  if (there.hosts[0].to_proxy > 0)
+  if (there.at[0].to_proxy > 0)
     complain ("%s is in use on %s.  Stop its guest first.", name, other);
   else if (!answers && takeover->is_held_there)
     complain ("%s may be in use on %s, which holds it and does not report its "

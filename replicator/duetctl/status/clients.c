@@ -76,38 +76,59 @@ clients_exist_here (const char *volume)
   return false;
 }
 
-static struct clients_of_host *
-add_host (struct clients *clients, const char *name)
-{
-  clients->hosts[clients->count] = (struct clients_of_host){
-    .host = g_intern_string (name), .to_proxy = -1, .to_node = -1
-  };
-  return &clients->hosts[clients->count++];
-}
+#define SELF clients_of_host
+static SCHEMA_STRUCT (
+  clients_of_host, OBJECT, FIELD (host, "host", .always = true),
+  FIELD (to_proxy, "proxy_connections", KNOWN_IF (knows_proxy),
+         .or_null = true),
+  FIELD (to_node, "node_connections", KNOWN_IF (knows_node), .or_null = true),
+  FIELD_OF (strings, names, "node_clients", KNOWN_IF (knows_node),
+            .or_null = true),
+  FIELD (holder, "holder", .keeps_null = true, .or_null = true));
+#undef SELF
+SCHEMA_VECTOR (clients, LIST, clients_of_host);
 
 static void
 add_this_host (struct clients *clients, const struct client_query *query)
 {
   char name[CONF_HOST] = "this host";
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
-  struct clients_of_host *host = add_host (
-    clients, me != -1 ? query->conf->nodes[me].name : name);
+  AUTO (node_status, node) = volume_ask_status_typed (query->volume,
+                                                      query->conf);
+  struct clients_of_host host = {
+    .host = lists_copy_text (me != -1 ? query->conf->nodes[me].name : name),
+    .holder = node.holder.exists ? lists_copy_text (node.holder.host) : NULL,
+    .to_proxy = clients_count_here (query->volume),
+    .to_node = node.state.connections,
+    .knows_proxy = true,
+    .knows_node = node.exists,
+  };
 
-  clients_ask_node (host, query);
-  host->to_proxy = (int64_t) clients_count_here (query->volume);
+  strings_set (&host.names, &node.clients);
   /* A guest in a container may wait in the proxy while no node knows it. */
-  if (host->to_proxy == 0 && geteuid () == 0 && units_has_systemd ())
-    host->to_proxy = clients_exist_here (query->volume);
+  if (host.to_proxy == 0 && geteuid () == 0 && units_has_systemd ())
+    host.to_proxy = clients_exist_here (query->volume);
+  vector_add (clients, host);
 }
 
-static void
-add_other_host (struct clients *clients, const struct client_query *query,
-                const struct conf_node *node, bool is_in_cluster)
+bool
+clients_ask_host (struct clients *clients, const char *volume, const char *via,
+                  const struct conf_node *node)
 {
-  struct clients_of_host *host = add_host (clients, node->name);
+  AUTO (clients, answer) = {};
+  struct clients_of_host host = {};
+  bool answers = via != NULL &&
+    remote_ask_quietly_typed (via, node,
+                              WORDS ("clients", volume, "--second", "--json"),
+                              AS (clients, &answer));
 
-  if (query->peer_via != NULL && (!is_in_cluster || reach_has_ssh (node)))
-    clients_ask_host (host, query->volume, query->peer_via, node);
+  if (answer.count > 0) {
+    host = answer.at[0];
+    vector_remove (&answer, 0);
+  }
+  lists_set_text (&host.host, node->name);
+  vector_add (clients, host);
+  return answers;
 }
 
 struct clients
@@ -118,31 +139,28 @@ clients_find (const struct client_query *query)
   add_this_host (&clients, query);
   if (query->conf != NULL && query->conf->key != 0) {
     volume_foreach_other (node, query->conf->pair)
-      add_other_host (&clients, query, node, true);
+      clients_ask_host (&clients, query->volume,
+                        query->peer_via != NULL && reach_has_ssh (node)
+                          ? query->peer_via
+                          : NULL,
+                        node);
   }
   else if (query->peer != NULL)
-    add_other_host (&clients, query, query->peer, false);
+    clients_ask_host (&clients, query->volume, query->peer_via, query->peer);
   return clients;
-}
-
-void
-clients_free (struct clients *clients)
-{
-  for (size_t i = 0; i < clients->count; i++)
-    g_strfreev (clients->hosts[i].names);
 }
 
 static bool
 are_known (const struct clients_of_host *host)
 {
-  return host->to_proxy >= 0 || host->to_node >= 0;
+  return host->knows_proxy || host->knows_node;
 }
 
 static bool
 has_clients (const struct clients *clients)
 {
   for (size_t i = 0; i < clients->count; i++)
-    if (clients->hosts[i].to_proxy > 0 || clients->hosts[i].to_node > 0)
+    if (clients->at[i].to_proxy > 0 || clients->at[i].to_node > 0)
       return true;
   return false;
 }
@@ -150,21 +168,19 @@ has_clients (const struct clients *clients)
 static void
 show_host (FILE *out, const struct clients_of_host *host)
 {
-  int64_t proxy = host->to_proxy, node = host->to_node;
-  g_autofree char *names = host->names != NULL ? g_strjoinv (", ", host->names)
-                                               : NULL;
+  uint64_t proxy = host->to_proxy, node = host->to_node;
+  CLEANUP_FREE char *names = lists_join (host->names, ", ");
 
   if (!are_known (host))
     fprintf (out, "  %s: its clients are unknown\n", host->host);
-  else if (proxy <= 0 && node <= 0)
+  else if (proxy == 0 && node == 0)
     fprintf (out, "  %s: no clients\n", host->host);
   if (proxy > 0)
-    fprintf (out, "  %s: %" PRId64 " client connection%s to the proxy\n",
+    fprintf (out, "  %s: %" PRIu64 " client connection%s to the proxy\n",
              host->host, proxy, proxy == 1 ? "" : "s");
   if (node > 0)
-    fprintf (out, "  %s: %" PRId64 " client connection%s to the node: %s\n",
-             host->host, node, node == 1 ? "" : "s",
-             names != NULL ? names : "");
+    fprintf (out, "  %s: %" PRIu64 " client connection%s to the node: %s\n",
+             host->host, node, node == 1 ? "" : "s", names);
 }
 
 static void
@@ -174,9 +190,9 @@ show_hosts (FILE *out, const struct clients *clients)
 
   /* Only the hosts with a node know the holder. */
   for (size_t i = 0; i < clients->count; i++) {
-    show_host (out, &clients->hosts[i]);
+    show_host (out, &clients->at[i]);
     if (holder == NULL)
-      holder = clients->hosts[i].holder;
+      holder = clients->at[i].holder;
   }
   if (holder != NULL)
     fprintf (out, "  The holder is %s.\n", holder);
@@ -185,7 +201,7 @@ show_hosts (FILE *out, const struct clients *clients)
 void
 clients_show (const struct client_query *query)
 {
-  CLEANUP_CLIENTS struct clients clients = clients_find (query);
+  AUTO (clients, clients) = clients_find (query);
 
   printf ("Clients of %s%s:\n", query->volume,
           has_clients (&clients) ? ", which is in use" : "");
@@ -196,7 +212,7 @@ clients_show (const struct client_query *query)
 static const char *
 silent_holder (const struct clients *clients)
 {
-  const struct clients_of_host *hosts = clients->hosts;
+  const struct clients_of_host *hosts = clients->at;
 
   for (size_t i = 0; i < clients->count; i++)
     for (size_t j = 0; j < clients->count; j++)
@@ -210,13 +226,13 @@ bool
 clients_check_none (const struct client_query *query)
 {
   uint64_t asked_ms = clock_ms (), until_ms = asked_ms + LEAVE_MS;
-  CLEANUP_CLIENTS struct clients hosts = clients_find (query);
+  AUTO (clients, hosts) = clients_find (query);
 
   /* A client that has just disconnected is still counted briefly.  If a host is
    * down, a query can take seconds, so the time of its start counts.
    */
   while (has_clients (&hosts) && asked_ms < until_ms) {
-    clients_free (&hosts);
+    clients_clear (&hosts);
     run_sleep_ms (POLL_MS);
     asked_ms = clock_ms ();
     hosts = clients_find (query);

@@ -5,8 +5,6 @@
 #ifndef DUET_DUETCTL_CLIENTS_H
 #define DUET_DUETCTL_CLIENTS_H
 
-#include <glib.h>
-
 #include "duetctl/host/host.h"
 
 /* The hosts of a volume that are to be queried. */
@@ -26,21 +24,21 @@ size_t clients_count_here (const char *volume);
 bool clients_exist_here (const char *volume);
 
 struct clients_of_host {
-  const char *host, *holder; /* interned; the holder may be NULL */
-  int64_t to_proxy, to_node; /* connections; -1: unknown */
-  GStrv names;               /* of the node's clients; NULL: unknown */
+  const char *host;
+  const char *holder;         /* may be NULL */
+  uint64_t to_proxy, to_node; /* connections */
+  struct strings names;       /* of the node's clients */
+  bool knows_proxy, knows_node;
 };
 
 /* This host comes first. */
-struct clients {
-  struct clients_of_host hosts[CONF_HOSTS + 1];
-  size_t count;
-};
-
-#define CLEANUP_CLIENTS __attribute__ ((cleanup (clients_free)))
+VECTOR (clients, struct clients_of_host);
+SCHEMA_DECLARE (clients);
 
 struct clients clients_find (const struct client_query *query);
-void clients_free (struct clients *clients);
+/* Adds the host NODE.  VIA may be NULL.  Returns false if it has not answered. */
+bool clients_ask_host (struct clients *clients, const char *volume,
+                       const char *via, const struct conf_node *node);
 /* Prints the clients of each host. */
 void clients_show (const struct client_query *query);
 /* Checks that the volume has no client.  If the other host was not queried, or
@@ -48,16 +46,5 @@ void clients_show (const struct client_query *query);
  * printing an error.
  */
 bool clients_check_none (const struct client_query *query);
-
-/* ----------------------------------------------------------- clients-json.c */
-
-/* These add to HOST what the node here says, or what the host NODE says.  The
- * second one returns false if there is no answer.
- */
-void clients_ask_node (struct clients_of_host *host,
-                       const struct client_query *query);
-bool clients_ask_host (struct clients_of_host *host, const char *volume,
-                       const char *peer_via, const struct conf_node *node);
-void clients_show_json (const struct clients *clients);
 
 #endif /* DUET_DUETCTL_CLIENTS_H */

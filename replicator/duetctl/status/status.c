@@ -7,171 +7,134 @@
 #include "duetctl/host/files.h"
 #include "duetctl/output/table.h"
 #include "duetctl/host/host.h"
+#include "health/node-findings.h"
 #include "status.h"
 
 enum { WATCH_MS = 500 };
 
-void
-status_show_members (FILE *out, const json_t *status)
+static void
+show_members (FILE *out, const struct node_status *status)
 {
-  const json_t *members = json_object_get (status, "members");
-
   fprintf (out, "members     ");
-  list_foreach (member, members) {
-    const char *id = json_is_string (member) ? json_string_value (member) : "-";
-    bool is_this = strcmp (id, format_get_text (status, "node")) == 0;
-
-    fprintf (out, "%s%s%s", member_i > 0 ? ", " : "",
-             format_node_name (status, id), is_this ? " (this node)" : "");
-  }
-  fprintf (out, "%s\n", json_array_size (members) == 0 ? "none yet" : "");
+  vector_foreach (id, status->members)
+    fprintf (out, "%s%s%s", id != status->members.at ? ", " : "",
+             node_status_name_of (status, *id),
+             strcmp (*id, status->node_id) == 0 ? " (this node)" : "");
+  fprintf (out, "%s\n", status->members.count == 0 ? "none yet" : "");
 }
 
 static void
-show_peer (FILE *out, const json_t *status)
+show_peer (FILE *out, const struct node_status *status)
 {
-  const json_t *peer = json_object_get (status, "peer");
-  bool connected = is_true (peer, "connected");
+  const struct node_peer *peer = &status->peer;
 
   fprintf (out, "peer        ");
-  if (json_is_string (json_object_get (peer, "name")))
-    fprintf (out, "%s at ", format_get_text (peer, "name"));
-  fprintf (out, "%s, %s", format_get_text (peer, "address"),
-           connected ? "connected" : "not connected");
-  if (json_is_string (json_object_get (peer, "state")))
-    fprintf (out, ", %s", format_get_text (peer, "state"));
-  if (is_true (peer, "serving"))
+  if (peer->name[0] != '\0')
+    fprintf (out, "%s at ", peer->name);
+  fprintf (out, "%s, %s", format_or_dash (peer->address),
+           peer->is_connected ? "connected" : "not connected");
+  if (peer->state_name[0] != '\0')
+    fprintf (out, ", %s", peer->state_name);
+  if (peer->is_serving)
     fprintf (out, ", serving clients");
-  if (json_is_string (json_object_get (status, "paused")))
+  if (status->state.is_paused)
     fprintf (out, ", paused");
   fprintf (out, "\n");
+  vector_foreach (path, peer->paths)
+    fprintf (out, "path        %s, %s%s\n", format_or_dash (path->address),
+             path->is_up         ? "up"
+               : path->is_tested ? "down"
+                                 : "not tested yet",
+             path->is_current ? ", in use" : "");
 }
 
 static void
-show_paths (FILE *out, const json_t *status)
+show_compared (FILE *out, const struct node_compared *compared)
 {
-  const json_t *peer = json_object_get (status, "peer");
-
-  list_foreach (path, json_object_get (peer, "paths")) {
-    const json_t *up = json_object_get (path, "up");
-
-    fprintf (out, "path        %s, %s%s\n", format_get_text (path, "address"),
-             json_is_true (up)      ? "up"
-               : json_is_false (up) ? "down"
-                                    : "not tested yet",
-             is_true (path, "current") ? ", in use" : "");
-  }
-}
-
-/* Shows the last comparison of both copies. */
-static void
-show_compared (FILE *out, const json_t *status)
-{
-  const json_t *compared = json_object_get (status, "compared");
-  uint64_t compared_s = number_at (compared, "time");
-  uint64_t blocks = number_at (compared, "different_blocks");
   char date[SIZE_TEXT];
 
-  if (!json_is_object (compared))
+  if (!compared->exists)
     return;
   fprintf (out, "compared    ");
-  if (blocks > 0)
+  if (compared->different_blocks > 0)
     fprintf (out, "%s differ, found %s, not repaired\n",
-             SIZE_AT (compared, "different_bytes"),
-             format_date (number_at (compared, "found"), date));
-  else if (compared_s > 0)
+             SIZE_OF (compared->different_bytes),
+             format_date (compared->found_s, date));
+  else if (compared->time_s > 0)
     fprintf (out, "%s, both copies were the same or were repaired\n",
-             format_date (compared_s, date));
+             format_date (compared->time_s, date));
   else
     fprintf (out, "never by this node\n");
 }
 
-static void
-show_space (FILE *out, const json_t *status)
-{
-  const json_t *space = json_object_get (status, "space");
-
-  if (json_is_object (space))
-    fprintf (out, "space       %s used by the data file, %s free\n",
-             SIZE_AT (space, "used_bytes"), SIZE_AT (space, "free_bytes"));
-}
-
 /* Shows how much data the outdated copy has missed, if this node knows that. */
 static void
-show_dirty (FILE *out, const json_t *status)
+show_dirty (FILE *out, const struct node_status *status)
 {
-  uint64_t stale_bytes = number_at (status, "filling_total_bytes");
+  const struct node_state *node = &status->state;
 
-  if (node_state_of (status).state == STATE_FAILED ||
-      node_state_of (status).peer_state == STATE_FAILED)
+  if (node->state == STATE_FAILED || node->peer_state == STATE_FAILED)
     fprintf (out,
              "dirty       not known: a copy that has failed is compared as "
              "a whole\n");
-  else if (stale_bytes > 0)
-    fprintf (out, "dirty       this copy is behind by %s\n",
-             SIZE_OF (stale_bytes - number_at (status, "filling_done_bytes")));
-  else if (node_state_of (status).state == STATE_SYNCING &&
-           number_at (status, "dirty_bytes") == 0)
+  else if (status->filling_total_bytes > 0)
+    fprintf (
+      out, "dirty       this copy is behind by %s\n",
+      SIZE_OF (status->filling_total_bytes - status->filling_done_bytes));
+  else if (node->state == STATE_SYNCING && status->dirty_bytes == 0)
     fprintf (out, "dirty       the peer knows how far this copy is behind\n");
   else
-    fprintf (out, "dirty       %s\n", SIZE_AT (status, "dirty_bytes"));
+    fprintf (out, "dirty       %s\n", SIZE_OF (status->dirty_bytes));
 }
 
 /* Shows the version of the node, and whether it should be restarted. */
 static void
-show_version (FILE *out, const json_t *status)
+show_version (FILE *out, const struct node_status *status)
 {
-  const char *version = format_get_text (status, "version");
-  const json_t *peer = json_object_get (status, "peer");
-  const char *peer_version = string_at (peer, "version");
+  const struct node_peer *peer = &status->peer;
 
-  fprintf (out, "version     %s", version);
-  if (is_true (status, "replaced"))
+  fprintf (out, "version     %s", format_or_dash (status->version));
+  if (status->is_replaced)
     fprintf (out, "; another version is installed: duetctl upgrade");
-  else if (is_true (peer, "connected") && peer_version != NULL &&
-           strcmp (version, peer_version) != 0)
-    fprintf (out, "; the peer runs %s", peer_version);
+  else if (peer->is_connected && peer->version[0] != '\0' &&
+           strcmp (status->version, peer->version) != 0)
+    fprintf (out, "; the peer runs %s", peer->version);
   fprintf (out, "\n");
 }
 
-/* Shows the state of the etcd arbiter, if the volume uses one. */
 static void
-show_arbiter (FILE *out, const json_t *status)
+show_arbiter (FILE *out, const struct node_status *status)
 {
-  const json_t *arbiter = json_object_get (status, "arbiter");
-  const json_t *reason = json_object_get (arbiter, "reason");
-  const json_t *attempt = json_object_get (arbiter, "attempt");
+  const struct node_arbiter *arbiter = &status->arbiter;
 
-  if (strcmp (format_get_text (arbiter, "kind"), "etcd") != 0)
+  if (strcmp (arbiter->kind, "etcd") != 0)
     return;
   fprintf (out, "arbiter     etcd, ");
-  if (json_is_string (reason))
-    fprintf (out, "does not answer: %s", json_string_value (reason));
-  else if (!is_true (arbiter, "reached"))
+  if (arbiter->failure != NULL)
+    fprintf (out, "does not answer: %s", arbiter->failure);
+  else if (!arbiter->is_reached)
     fprintf (out, "not asked yet");
   else
     fprintf (out, "%s",
-             json_is_false (json_object_get (arbiter, "writable"))
+             status->state.has_read_only_etcd
                ? "answers reads, but refuses writes"
                : "answers");
-  if (json_is_string (attempt))
-    fprintf (out, "; waits for \"%s\"", json_string_value (attempt));
+  if (arbiter->attempt != NULL)
+    fprintf (out, "; waits for \"%s\"", arbiter->attempt);
   fprintf (out, "\n");
 }
 
 static void
-show_resync (FILE *out, const json_t *status)
+show_resync (FILE *out, const struct node_status *status)
 {
-  const json_t *resync = json_object_get (status, "resync");
-  uint64_t rate = number_at (resync, "bytes_per_second");
-  uint64_t done, total;
+  const struct node_resync *resync = &status->resync;
+  uint64_t rate = resync->bytes_per_second, done, total;
   char buffer[SIZE_TEXT];
 
-  if (!format_get_resync (status, &done, &total) && !json_is_object (resync)) {
+  if (!node_status_resync (status, &done, &total) && !resync->exists) {
     fprintf (out, "resync      %s\n",
-             node_state_of (status).state == STATE_SYNCING
-               ? "waits for the peer"
-               : "none");
+             status->state.state == STATE_SYNCING ? "waits for the peer"
+                                                  : "none");
     return;
   }
   if (total == 0) {
@@ -182,9 +145,8 @@ show_resync (FILE *out, const json_t *status)
     done = total;
   terminal_show_bar (out, "resync", done, total);
   fprintf (out, "%s of %s", SIZE_OF (done), SIZE_OF (total));
-  if (is_true (resync, "waiting"))
-    fprintf (out, ", waiting as number %" PRIu64,
-             number_at (resync, "position"));
+  if (resync->waits)
+    fprintf (out, ", waiting as number %" PRIu64, resync->position);
   else if (rate > 0)
     fprintf (out, ", %s/s, %s left", SIZE_OF (rate),
              format_clock ((total - done) / rate, buffer));
@@ -192,185 +154,158 @@ show_resync (FILE *out, const json_t *status)
 }
 
 static void
-show_checksums (FILE *out, const json_t *status)
+show_checksums (FILE *out, const struct node_checksums *checksums)
 {
-  struct node_checksums checksums = node_details_checksums (status);
-
-  if (!checksums.is_known)
+  if (!checksums->is_known)
     return;
   fprintf (out, "checksums   ");
-  if (checksums.why_off != NULL)
-    fprintf (out, "off: %s", checksums.why_off);
-  else if (checksums.uncovered_bytes > 0)
+  if (checksums->why_off != NULL)
+    fprintf (out, "off: %s", checksums->why_off);
+  else if (checksums->uncovered_bytes > 0)
     fprintf (out, "on, up to %s are not covered yet",
-             SIZE_OF (checksums.uncovered_bytes));
+             SIZE_OF (checksums->uncovered_bytes));
   else
     fprintf (out, "on, all data is covered");
-  if (checksums.errors > 0)
-    fprintf (out, "; errors since the start: %" PRIu64, checksums.errors);
+  if (checksums->errors > 0)
+    fprintf (out, "; errors since the start: %" PRIu64, checksums->errors);
   fprintf (out, "\n");
 }
 
 static void
-show_unreadable (FILE *out, const json_t *unreadable)
+show_snapshots (FILE *out, const struct node_snapshots *snapshots)
 {
-  list_foreach (range, json_object_get (unreadable, "ranges"))
-    fprintf (out, "unreadable  %" PRIu64 " bytes at %" PRIu64 "\n",
-             list_number_at (range, 1), list_number_at (range, 0));
-}
-
-static void
-show_clients (FILE *out, const json_t *clients)
-{
-  if (json_array_size (clients) == 0)
-    return;
-  fprintf (out, "clients     ");
-  format_names (out, clients);
-  fprintf (out, "\n");
-}
-
-static void
-show_snapshots (FILE *out, const json_t *snapshots)
-{
-  if (number_at (snapshots, "count") > 0)
+  if (snapshots->count > 0)
     fprintf (out, "snapshots   %" PRIu64 ", with %s of old content\n",
-             number_at (snapshots, "count"), SIZE_AT (snapshots, "disk_bytes"));
-  if (number_at (snapshots, "one_copy") > 0 &&
-      !is_true (snapshots, "awaits_peer"))
+             snapshots->count, SIZE_OF (snapshots->disk_bytes));
+  if (snapshots->single > 0 && !snapshots->awaits_peer)
     fprintf (out, "one copy    snapshot%s %s\n",
-             number_at (snapshots, "one_copy") == 1 ? "" : "s",
-             format_get_text (snapshots, "one_copy_names"));
-  if (json_is_string (json_object_get (snapshots, "receiving")))
-    fprintf (out, "receiving   snapshot %s\n",
-             format_get_text (snapshots, "receiving"));
-}
-
-static void
-show_mirrors (FILE *out, const json_t *mirrors)
-{
-  list_foreach (mirror, mirrors)
-    fprintf (out, "mirror      %s: %s\n", format_get_text (mirror, "mirror"),
-             format_get_text (mirror, "text"));
+             snapshots->single == 1 ? "" : "s",
+             format_or_dash (snapshots->single_names));
+  if (snapshots->receiving != NULL)
+    fprintf (out, "receiving   snapshot %s\n", snapshots->receiving);
 }
 
 /* Shows an enlargement in progress, or the last one if it has failed. */
 static void
-show_resize (FILE *out, const json_t *status)
+show_resize (FILE *out, const struct node_status *status)
 {
-  const json_t *resize = json_object_get (status, "resize");
-  const char *ended = string_at (resize, "ended");
-
-  if (number_at (status, "growing_to_bytes") > 0)
-    fprintf (out, "growing     to %s\n", SIZE_AT (status, "growing_to_bytes"));
-  else if (ended != NULL)
-    fprintf (out, "resize      not to %s: %s\n", SIZE_AT (resize, "to_bytes"),
-             ended);
+  if (status->growing_to_bytes > 0)
+    fprintf (out, "growing     to %s\n", SIZE_OF (status->growing_to_bytes));
+  else if (status->resize.failure != NULL)
+    fprintf (out, "resize      not to %s: %s\n",
+             SIZE_OF (status->resize.to_bytes), status->resize.failure);
 }
 
 static void
-show_requests (FILE *out, json_t *requests)
+show_requests (FILE *out, struct node_requests requests)
 {
   char p50[SIZE_TEXT], p99[SIZE_TEXT], max[SIZE_TEXT];
   g_autoptr (GPtrArray)
     table = table_new ("requests,count,bytes,errors,p50,p99,max");
 
-  object_foreach (kind, figures, requests)
-    table_add_row (
-      table,
-      WORDS (kind, files_text ("%" PRIu64, number_at (figures, "count")),
-             SIZE_AT (figures, "bytes"),
-             files_text ("%" PRIu64, number_at (figures, "errors")),
-             format_duration (number_at (figures, "p50_us"), p50),
-             format_duration (number_at (figures, "p99_us"), p99),
-             format_duration (number_at (figures, "max_us"), max)));
+  vector_foreach (one, requests)
+    table_add_row (table,
+                   WORDS (one->kind, files_text ("%" PRIu64, one->count),
+                          SIZE_OF (one->bytes),
+                          files_text ("%" PRIu64, one->errors),
+                          format_duration (one->p50_us, p50),
+                          format_duration (one->p99_us, p99),
+                          format_duration (one->max_us, max)));
   fputc ('\n', out);
   table_print (out, table, "lrrrrrr", 0);
 }
 
 static void
-show_costs (FILE *out, const json_t *status)
+show_costs (FILE *out, const struct node_status *status)
 {
-  const json_t *link = json_object_get (status, "link");
-  uint64_t syncs = number_at (status, "fdatasyncs");
-  uint64_t callers = number_at (status, "sync_callers");
+  const struct node_link *link = &status->link;
+  uint64_t syncs = status->fdatasyncs, callers = status->sync_callers;
 
   fprintf (out, "\nfdatasync   %" PRIu64, syncs);
   if (syncs > 0)
     fprintf (out, " for %" PRIu64 " requests and frames, %.1f each", callers,
              (double) callers / (double) syncs);
-  fprintf (out, "\nsent        %" PRIu64 " frames, %s\n",
-           number_at (link, "frames_sent"), SIZE_AT (link, "bytes_sent"));
-  fprintf (out, "received    %" PRIu64 " frames, %s\n",
-           number_at (link, "frames_received"),
-           SIZE_AT (link, "bytes_received"));
-  fprintf (out, "memory      %s\n", SIZE_AT (status, "rss_bytes"));
+  fprintf (out, "\nsent        %" PRIu64 " frames, %s\n", link->frames_sent,
+           SIZE_OF (link->bytes_sent));
+  fprintf (out, "received    %" PRIu64 " frames, %s\n", link->frames_received,
+           SIZE_OF (link->bytes_received));
+  fprintf (out, "memory      %s\n", SIZE_OF (status->rss_bytes));
 }
 
 /* The other lines of the status have the details. */
 static void
-show_problems (FILE *out, const json_t *status)
+show_problems (FILE *out, const struct node_status *status)
 {
-  CLEANUP_FINDINGS struct findings findings = findings_json_parse_node (status);
+  CLEANUP_FINDINGS struct findings findings = node_findings_list (status);
 
   findings_foreach (one, &findings)
     if (strcmp (one->kind, PROBLEM_KEY) == 0)
       fprintf (out, "problem     " PROBLEM_KEY ": %s\n", one->text);
     else
       fprintf (out, "problem     %s\n", one->kind);
-  list_foreach (warning, json_object_get (status, "warnings"))
-    fprintf (out, "warning     %s\n", json_string_value (warning));
+  vector_foreach (warning, status->warnings)
+    fprintf (out, "warning     %s\n", *warning);
 }
 
-void
-status_show (FILE *out, const json_t *status)
+static void
+show_role (FILE *out, const struct node_status *status)
 {
-  const json_t *generation = json_object_get (status, "generation");
-  const char *name = string_at (status, "volume_name");
-  bool serving = is_true (status, "serving");
+  const char *name = status->volume_name;
   char holder[HOLDER_TEXT];
 
   fprintf (out, "volume      %s, %s\n",
-           name != NULL ? name : format_get_text (status, "volume"),
-           SIZE_AT (status, "size_bytes"));
+           name[0] != '\0' ? name : format_or_dash (status->volume_id),
+           SIZE_OF (status->size_bytes));
   fprintf (out, "node        %s\n",
-           format_node_name (status, format_get_text (status, "node")));
+           node_status_name_of (status, status->node_id));
   fprintf (out, "state       %s, %s clients\n",
-           format_get_text (status, "state"),
-           serving ? "serving" : "not serving");
-  fprintf (out, "reason      %s\n", format_get_text (status, "reason"));
+           format_or_dash (status->state_name),
+           status->is_serving ? "serving" : "not serving");
+  fprintf (out, "reason      %s\n", format_or_dash (status->reason_text));
   show_problems (out, status);
-  if (number_at (generation, "epoch") == 0)
+  if (status->generation.epoch == 0)
     fprintf (out, "generation  none yet\n");
   else
-    fprintf (out, "generation  %" PRIu64 ".%s\n",
-             number_at (generation, "epoch"),
-             format_get_text (generation, "id"));
-  status_show_members (out, status);
-  if (is_true (status, "exclusive"))
-    fprintf (out, "holder      %s\n",
-             format_holder (node_details_holder (status), holder));
+    fprintf (out, "generation  %" PRIu64 ".%s\n", status->generation.epoch,
+             status->generation.id);
+  show_members (out, status);
+  if (status->is_exclusive)
+    fprintf (out, "holder      %s\n", format_holder (status->holder, holder));
+}
+
+void
+status_show (FILE *out, const struct node_status *status)
+{
+  CLEANUP_FREE char *clients = lists_join (status->all_clients, ", ");
+
+  show_role (out, status);
   show_peer (out, status);
-  show_paths (out, status);
   show_arbiter (out, status);
   show_dirty (out, status);
-  if (text_is (status, "durability", "flush"))
-    fprintf (out, "unflushed   %s\n", SIZE_AT (status, "unflushed_bytes"));
-  if (is_true (status, "write_back"))
+  if (status->state.resyncs_after_restart)
+    fprintf (out, "unflushed   %s\n", SIZE_OF (status->unflushed_bytes));
+  if (status->has_write_back)
     fprintf (out, "write-back  %s\n",
-             is_true (status, "write_back_active")
-               ? "active"
-               : "set; not in use at this node");
-  show_clients (out, json_object_get (status, "clients"));
-  show_snapshots (out, json_object_get (status, "snapshots"));
-  show_mirrors (out, json_object_get (status, "mirrors"));
+             status->uses_write_back ? "active"
+                                     : "set; not in use at this node");
+  if (status->all_clients.count > 0)
+    fprintf (out, "clients     %s\n", clients);
+  show_snapshots (out, &status->snapshots);
+  vector_foreach (row, status->mirrors)
+    fprintf (out, "mirror      %s: %s\n", row->mirror, row->text);
   show_resync (out, status);
   show_resize (out, status);
-  show_compared (out, status);
-  show_checksums (out, status);
-  show_unreadable (out, json_object_get (status, "unreadable"));
-  show_space (out, status);
+  show_compared (out, &status->compared);
+  show_checksums (out, &status->checksums);
+  vector_foreach (range, status->unreadable.ranges)
+    fprintf (out, "unreadable  %" PRIu64 " bytes at %" PRIu64 "\n",
+             range->length, range->offset);
+  if (status->space.exists)
+    fprintf (out, "space       %s used by the data file, %s free\n",
+             SIZE_OF (status->space.used_bytes),
+             SIZE_OF (status->space.free_bytes));
   show_version (out, status);
-  show_requests (out, json_object_get (status, "requests"));
+  show_requests (out, status->requests);
   show_costs (out, status);
 }
 
@@ -380,7 +315,7 @@ status_show (FILE *out, const json_t *status)
  * memory.
  */
 static char *
-table_text (const char *path, const json_t *status)
+table_text (const char *path, const struct node_status *status)
 {
   char *table = NULL;
   size_t size;
@@ -388,7 +323,7 @@ table_text (const char *path, const json_t *status)
 
   if (out == NULL)
     return NULL;
-  if (status != NULL)
+  if (status->exists)
     status_show (out, status);
   else
     fprintf (out, "%s: the node cannot be reached; trying again\n", path);
@@ -454,8 +389,8 @@ status_watch (const char *path, uint64_t times)
     if (i > 0)
       run_sleep_ms (WATCH_MS);
 
-    json_auto_t *status = ask_status_quietly (path);
-    CLEANUP_FREE char *table = table_text (path, status);
+    AUTO (node_status, status) = ask_status_quietly_typed (path);
+    CLEANUP_FREE char *table = table_text (path, &status);
 
     if (table != NULL && terminal)
       draw (table, i == 0);

@@ -12,13 +12,11 @@
   (json_is_integer (json_object_get (object, key)) ? SIZE_AT (object, key) \
                                                    : "-")
 
-void status_show (FILE *out, const json_t *status);
+void status_show (FILE *out, const struct node_status *status);
 /* Shows the status twice a second.  Stops after TIMES updates, or runs until
  * interrupted if TIMES is 0.  Returns the exit status.
  */
 int status_watch (const char *path, uint64_t times);
-/* Prints the line "members" of a node's STATUS, or of a record of dump-meta. */
-void status_show_members (FILE *out, const json_t *status);
 /* Prints the resyncs in ROWS, and the time until they end.  Prints nothing if
  * there is no resync.
  */

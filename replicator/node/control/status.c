@@ -399,6 +399,7 @@ values_json (const struct engine_status *status)
 {
   const struct core_view *view = &status->view;
   const struct gen_record *record = &view->record;
+  AUTO (mirror_rows, mirrors) = mirrors_of_volume (record->volume, status->names.volume);
 
   return json_pack (
     "{s:s, s:b,"
@@ -439,7 +440,7 @@ values_json (const struct engine_status *status)
     (int) gen_written_alone (record), "overrules", (int) record->overrules,
     "unconfirmed", (int) gen_is_unconfirmed (record), "snapshots",
     snapshots_json (status), "mirrors",
-    mirrors_of_volume (record->volume, status->names.volume), "write_back",
+    schema_render (AS (mirror_rows, &mirrors)), "write_back",
     (int) status->write_back, "write_back_active", (int) status->is_granted);
 }
 

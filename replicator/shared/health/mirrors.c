@@ -185,8 +185,7 @@ has_file (const struct files *files, const char *file)
     errno != ENOENT;
 }
 
-#define load(files, file) \
-  json_load_file (path_of (files, file, (char[PATH_MAX]){ "" }), 0, NULL)
+#define load(to, files, file) schema_read_file (to, path_of (files, file, (char[PATH_MAX]){ "" }))
 
 /* Sets files->error, because FILE has no valid content. */
 static void
@@ -209,8 +208,8 @@ read_files (struct files *files)
   if (!has_report && !has_file (files, MIRRORS_SETTINGS))
     return false;
   files->is_mirror = has_file (files, MIRRORS_CATALOG);
-  files->report = mirror_report_take (load (files, MIRRORS_REPORT));
-  files->settings = mirror_settings_take (load (files, MIRRORS_SETTINGS));
+  load (AS (mirror_report, &files->report), files, MIRRORS_REPORT);
+  load (AS (mirror_settings, &files->settings), files, MIRRORS_SETTINGS);
   if (!files->report.has_volumes && (has_report || files->is_mirror))
     note_unreadable (files, MIRRORS_REPORT);
   if (!files->settings.has_interval)
@@ -308,9 +307,9 @@ static void
 add_verify (struct mirror_rows *rows, const struct files *files)
 {
   char text[TEXT_MAX];
-  AUTO (mirror_verified,
-        last) = mirror_verified_take (load (files, MIRRORS_VERIFIED));
+  AUTO (mirror_verified, last) = {};
 
+  load (AS (mirror_verified, &last), files, MIRRORS_VERIFIED);
   if (last.problem == NULL)
     return;
   struct mirror_row row = missing_row (files, "*");
@@ -406,20 +405,8 @@ mirrors_rows (void)
   return list_matching (NULL, NULL);
 }
 
-json_t *
-mirrors_list (void)
-{
-  AUTO (mirror_rows, rows) = mirrors_rows ();
-
-  return schema_render (AS (mirror_rows, &rows));
-}
-
-json_t *
+struct mirror_rows
 mirrors_of_volume (uint64_t id, const char *name)
 {
-  AUTO (mirror_rows, rows) = {};
-
-  if (name != NULL)
-    rows = list_matching (id_text (id, (char[ID_TEXT]){ "" }), name);
-  return schema_render (AS (mirror_rows, &rows));
+  return name != NULL ? list_matching (id_text (id, (char[ID_TEXT]){ "" }), name) : (struct mirror_rows){};
 }

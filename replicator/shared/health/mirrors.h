@@ -36,11 +36,9 @@ SCHEMA_DECLARE (mirror_rows);
  * warning.
  */
 struct mirror_rows mirrors_rows (void);
-/* The same, rendered as an array. */
-json_t *mirrors_list (void);
 /* The same for one volume.  NAME is NULL if the volume has no configuration
  * file; such a volume has no mirror.
  */
-json_t *mirrors_of_volume (uint64_t id, const char *name);
+struct mirror_rows mirrors_of_volume (uint64_t id, const char *name);
 
 #endif /* DUET_MIRRORS_H */

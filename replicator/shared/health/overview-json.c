@@ -196,9 +196,10 @@ describe_common (const struct overview *overview, const char *key)
     list_pools (verdict));
 }
 
-json_t *
-overview_json (const struct overview *overview)
+static json_t *
+render_whole (const void *at)
 {
+  const struct overview *overview = at;
   json_t *json = describe_common (overview, "causes"), *hosts = json_array ();
 
   for (size_t i = 0; i < overview->world.host_count; i++)
@@ -215,9 +216,10 @@ overview_json (const struct overview *overview)
   return json;
 }
 
-json_t *
-overview_json_summary (const struct overview *overview)
+static json_t *
+render_summary (const void *at)
 {
+  const struct overview *overview = at;
   const struct world *world = &overview->world;
   json_t *json = describe_common (overview, "problems");
   uint64_t free_bytes = 0, total_bytes = 0;
@@ -233,3 +235,12 @@ overview_json_summary (const struct overview *overview)
   set_number (json, "free_bytes", free_bytes);
   return json;
 }
+
+const struct schema overview_schema = {
+  .kind = SCHEMA_CUSTOM,
+  .codec = &(const struct schema_codec){ .render = render_summary },
+};
+const struct schema overview_whole_schema = {
+  .kind = SCHEMA_CUSTOM,
+  .codec = &(const struct schema_codec){ .render = render_whole },
+};

@@ -63,9 +63,10 @@ bool overview_read (struct overview *overview, int stop,
                     char error[CONF_ERROR]);
 void overview_free (struct overview *overview);
 
-json_t *overview_json (const struct overview *overview);
-/* What "duetctl health --json" prints. */
-json_t *overview_json_summary (const struct overview *overview);
+/* These only render a struct overview: the summary that "duetctl health --json"
+ * prints, and the whole for the page.
+ */
+extern const struct schema overview_schema, overview_whole_schema;
 
 /* Returns NULL with a message in ERROR if pair.conf cannot be read. */
 struct volume_conf *overview_read_pair (char error[CONF_ERROR]);

@@ -20,7 +20,7 @@ promote_save (const struct mirror *mirror)
   catalog_foreach (mirror, entry)
     has_step |= life_allows (entry, LIFE_STEP);
   if ((has_step &&
-       !structs_write_task (mirror->name, TASK_PROMOTE, AS (pairs, &task))) ||
+       !task_write_typed (mirror->name, TASK_PROMOTE, AS (pairs, &task))) ||
       !catalog_save (mirror) || !disk_save_role (mirror))
     return false;
   if (!has_step)
@@ -280,8 +280,8 @@ static bool
 choose_entries (const struct mirror *mirror, const char *volumes,
                 uint64_t until, struct entry_list *chosen)
 {
-  AUTO (strings,
-        names) = strings_take (volumes != NULL ? list_split (volumes) : NULL);
+  AUTO (strings, names) = volumes != NULL ? lists_split (volumes)
+                                          : (struct strings){};
   bool found = true;
 
   vector_foreach (name, names) {

@@ -165,7 +165,7 @@ read_changes (const struct command_line *line, struct mirror_settings *changes)
     .rate = line->rate,
   };
   if (changes->selects)
-    changes->volumes = strings_take (list_split (volumes));
+    changes->volumes = lists_split (volumes);
   if (retain != NULL)
     changes->retain = retain_parse (retain);
   return retain == NULL || changes->retain.exists;
@@ -314,8 +314,8 @@ install_at (const char *name, const char *via, const struct conf_node *host,
             struct pairs *root_keys)
 {
   const char *words[] = { "mirror", "add", name, "--second", NULL };
-  bool done = structs_send (via, host, words, AS (order, order),
-                            AS (answer, answer));
+  bool done = remote_send_typed (via, host, words, AS (order, order),
+                                 AS (answer, answer));
 
   vector_foreach (item, *answer)
     vector_foreach (key, item->order.root_keys)
@@ -359,12 +359,12 @@ add_second (const char *name)
   AUTO (order, order) = {};
   AUTO (answer, answer) = {};
 
-  structs_read_input (AS (order, &order));
+  remote_read_input (AS (order, &order));
   if (!order.settings.exists && order.has_root_keys) {
     AUTO (revocation, result) = revoke_here (name, order.root_keys);
 
     if (result.text != NULL)
-      structs_show (AS (revocation, &result));
+      terminal_show_json_typed (AS (revocation, &result));
     return result.text != NULL ? EXIT_OK : EXIT_REFUSED;
   }
   if (!order.settings.exists || !install (name, &order, true))
@@ -382,7 +382,7 @@ add_second (const char *name)
     vector_add (&answer,
                 (struct answer_item){ .host_key = lists_copy_text (*key) });
   vector_add (&answer, (struct answer_item){ .order = own });
-  structs_show (AS (answer, &answer));
+  terminal_show_json_typed (AS (answer, &answer));
   return EXIT_OK;
 }
 
@@ -484,9 +484,9 @@ revoke_login (const char *name, const char *mirror, struct pairs root_keys)
   if (mirror == NULL)
     result = revoke_here (name, root_keys);
   else
-    structs_send ("ssh", node_of (mirror),
-                  WORDS ("mirror", "add", name, "--second"), AS (order, &order),
-                  AS (revocation, &result));
+    remote_send_typed ("ssh", node_of (mirror),
+                       WORDS ("mirror", "add", name, "--second"),
+                       AS (order, &order), AS (revocation, &result));
   return show_revocation (name, result) ||
     fail_with (
            false,
@@ -528,7 +528,7 @@ run_task (const char *name, const struct add_task *task,
   if (!order.is_mirror)
     order.has_pair = source_list_pair (&(struct mirror){ .name = name },
                                        &order.pair);
-  if (!structs_write_task (name, TASK_MIRROR, AS (add_task, task)) ||
+  if (!task_write_typed (name, TASK_MIRROR, AS (add_task, task)) ||
       !install (name, &order, false) ||
       !install_all (name, task->hosts, &order, root_keys))
     return EXIT_REFUSED;
@@ -549,7 +549,9 @@ int
 mirror_finish_add (const char *name)
 {
   CLEANUP_CLOSE int lock = task_lock (name, true);
-  AUTO (add_task, task) = add_task_take (task_read (name, TASK_MIRROR));
+  AUTO (add_task, task) = {};
+
+  task_read_typed (name, TASK_MIRROR, AS (add_task, &task));
   AUTO (pairs, keys) = {};
 
   if (lock == -1)
@@ -749,9 +751,9 @@ run_mirror_remove (const struct command_line *line)
       run_program (WORDS ("systemctl", "stop", "--quiet", service_of (name))) !=
         0 ||
       !access_remove (name) ||
-      !files_save (mirror_path (name, MIRRORS_SETTINGS), NULL) ||
-      !files_save (mirror_path (name, MIRRORS_REPORT), NULL) ||
-      !files_save (mirror_path (name, MIRRORS_VERIFIED), NULL) ||
+      !files_save_typed (mirror_path (name, MIRRORS_SETTINGS), NO_STRUCT) ||
+      !files_save_typed (mirror_path (name, MIRRORS_REPORT), NO_STRUCT) ||
+      !files_save_typed (mirror_path (name, MIRRORS_VERIFIED), NO_STRUCT) ||
       !(mirror.catalog != NULL ? remove_at_mirror (&mirror, with_data)
                                : remove_on_pair (&mirror, line)))
     return EXIT_REFUSED;

@@ -31,7 +31,7 @@ run_mirror_list (const struct command_line *line)
   AUTO (mirror_rows, rows) = mirrors_rows ();
 
   if (is_given (line, OPTION_JSON))
-    structs_show (AS (mirror_rows, &rows));
+    terminal_show_json_typed (AS (mirror_rows, &rows));
   else if (rows.count == 0)
     printf ("No volume has a mirror: duetctl mirror add --help\n"
             "For the disk of an earlier mirror: duetctl mirror states NAME\n");
@@ -118,8 +118,8 @@ int
 run_mirror_states (const struct command_line *line)
 {
   const char *volumes = line->options[OPTION_VOLUMES];
-  AUTO (strings,
-        names) = strings_take (volumes != NULL ? list_split (volumes) : NULL);
+  AUTO (strings, names) = volumes != NULL ? lists_split (volumes)
+                                          : (struct strings){};
   AUTO (state_rows, rows) = {};
   mirror_auto_t mirror = { .name = NULL };
   bool done;
@@ -133,7 +133,7 @@ run_mirror_states (const struct command_line *line)
          lists_has_text (names, entry->copy)))
       done &= add_states (&mirror, &rows, entry);
   if (is_given (line, OPTION_JSON))
-    structs_show (AS (state_rows, &rows));
+    terminal_show_json_typed (AS (state_rows, &rows));
   else if (rows.count > 0)
     show_states (rows);
   else

@@ -257,7 +257,7 @@ static int
 compare (struct mirror *mirror, bool is_scheduled)
 {
   const char *path = mirror_path (mirror->name, MIRRORS_VERIFIED);
-  AUTO (mirror_verified, last) = mirror_verified_take (files_load (path));
+  AUTO (mirror_verified, last) = files_read (mirror_verified, path);
   struct mirror_verified verified = { .time = 0 };
   uint64_t now = (uint64_t) time (NULL);
 
@@ -274,7 +274,7 @@ compare (struct mirror *mirror, bool is_scheduled)
       ? "has found a difference or a damage"
       : "could not compare with the pair";
   if (status == EXIT_OK || (is_scheduled && !run_was_interrupted ()))
-    structs_publish (path, AS (mirror_verified, &verified));
+    files_publish_typed (path, AS (mirror_verified, &verified));
   return status;
 }
 
@@ -305,8 +305,8 @@ int
 mirror_verify_all (bool is_scheduled)
 {
   AUTO (strings, names) = {};
-  AUTO (strings, paths) = strings_take (
-    files_glob ("{" DATA_FOLDER "/*" DISK_END "," MIRRORS_FOLDER "/*}"));
+  AUTO (strings, paths) = files_glob_typed ("{" DATA_FOLDER "/*" DISK_END
+                                            "," MIRRORS_FOLDER "/*}");
   int status = EXIT_OK;
 
   vector_foreach (path, paths) {
