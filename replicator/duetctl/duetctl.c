@@ -26,18 +26,18 @@ static int
 forward_to_primary (const struct command_line *line)
 {
   CLEANUP_LOCATION struct location location = location_find (line->volume);
-  json_auto_t *node = ask_status_quietly (line->socket);
-  int copy = location_copy_of (&location, node), status;
+  AUTO (node_status, node) = ask_status_quietly_typed (line->socket);
+  int copy = location_copy_of (&location, &node), status;
 
-  if (copy == -1 || location.count < CONF_NODES ||
-      node_state_of (node).is_ready || !node_state_of (node).peer_is_in_charge)
+  if (copy == -1 || location.count < CONF_NODES || node.state.is_ready ||
+      !node.state.peer_is_in_charge)
     return -1;
   const struct conf_node *peer = location.hosts[1 - copy];
 
-  node = present_confirm (line->socket, node, &status);
-  if (node == NULL)
+  present_confirm_typed (line->socket, &node, &status);
+  if (!node.exists)
     return status;
-  if (!node_state_of (node).peer_is_in_charge)
+  if (!node.state.peer_is_in_charge)
     return -1;
   /* A tunnel lets the command follow the role even if the peer is older. */
   if (location.is_in_cluster &&
@@ -264,9 +264,12 @@ show_versions (const char *socket)
   int status = EXIT_OK;
 
   printf ("duetctl %s\n", duet_version);
-  json_auto_t *node = socket != NULL ? ask_for_status (socket, &status) : NULL;
-  if (node != NULL)
-    printf ("node    %s\n", format_get_text (node, "version"));
+  AUTO (node_status, node) = socket != NULL
+    ? ask_for_status_typed (socket, &status)
+    : node_status_none ();
+
+  if (node.exists)
+    printf ("node    %s\n", format_or_dash (node.version));
   return status;
 }
 

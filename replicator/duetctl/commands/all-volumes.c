@@ -19,7 +19,7 @@ struct target {
   char host[CONF_HOST]; /* the name of this machine */
   char *socket;         /* NULL: this machine is not a node of the volume */
   /* For discard: the volumes whose loss was shown to the user. */
-  json_t *shown;
+  struct strings *shown;
 };
 
 static int
@@ -32,13 +32,13 @@ skip (const struct target *target, const char *why)
 /* Returns the status of the volume's node.  Otherwise reports why there is
  * none, and sets *STATUS to the result of the step.
  */
-static json_t *
+static struct node_status
 need_node (const struct target *target, int *status)
 {
   if (target->socket != NULL)
-    return ask_for_status (target->socket, status);
+    return ask_for_status_typed (target->socket, status);
   *status = skip (target, "this host has no node of it");
-  return NULL;
+  return node_status_none ();
 }
 
 /* Calls STEP for each volume.  Returns the exit status of the first step that
@@ -84,13 +84,10 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
 /* -------------------------------------------------------------------- take */
 
 static bool
-needs_no_take (const struct volume_conf *conf, const json_t *node)
+needs_no_take (const struct volume_conf *conf, const struct node_status *node)
 {
-  AUTO (node_status, status) = node_status_take (json_incref ((json_t *) node));
-
-  return (node_state_of (node).is_ready ||
-          node_state_of (node).peer_is_in_charge) &&
-    take_is_held_here (conf, &status);
+  return (node->state.is_ready || node->state.peer_is_in_charge) &&
+    take_is_held_here (conf, node);
 }
 
 static int
@@ -100,18 +97,17 @@ take_one (const struct target *target)
   const struct volume_conf *conf = target->volume->conf;
   CLEANUP_LOCATION struct location location = location_find (
     target->volume->name);
-  json_auto_t *node = NULL;
+  AUTO (node_status, node) = {};
   CLEANUP_FREE char *socket = location_choose (&location, &node);
-  AUTO (node_status, first) = node_status_take (json_incref (node));
   int status = EXIT_OK;
 
-  if (!take_is_exclusive (conf, &first))
+  if (!take_is_exclusive (conf, &node))
     return skip (target, "it does not have clients=one");
-  if (needs_no_take (conf, node))
-    node = present_confirm (socket, node, &status);
+  if (needs_no_take (conf, &node))
+    present_confirm_typed (socket, &node, &status);
   if (status != EXIT_OK)
     return status;
-  if (needs_no_take (conf, node))
+  if (needs_no_take (conf, &node))
     return skip (target, "this host is the holder already");
   complain_about (NULL); /* run_take names the volume itself */
   line.words[0] = target->volume->name;
@@ -128,11 +124,11 @@ run_take_all (const struct command_line *line)
 
 /* Is the node that TO names the only one that serves? */
 static bool
-serves_already (const json_t *node, const char *to)
+serves_already (const struct node_status *node, const char *to)
 {
-  bool here = node_state_of (node).is_ready;
+  bool here = node->state.is_ready;
 
-  return here != node_state_of (node).peer_is_in_charge &&
+  return here != node->state.peer_is_in_charge &&
     strcmp (to, here ? "this" : "peer") == 0;
 }
 
@@ -146,20 +142,22 @@ skip_server (const struct target *target, const char *to)
 
 /* NODE is the status from before the command. */
 static int
-switch_to (const struct target *target, const char *to, const json_t *node)
+switch_to (const struct target *target, const char *to,
+           const struct node_status *node)
 {
-  int status;
-  json_auto_t *answer = switchover_ask (
-    target->socket, to, is_given (target->line, OPTION_END_PLAIN));
+  AUTO (node_done, done) = {};
+  struct node_result result = switchover_ask_typed (
+    target->socket, to, is_given (target->line, OPTION_END_PLAIN), &done);
 
-  if (format_has_reason (answer, REASON_NO_PRIMARY))
+  if (result.reason == REASON_NO_PRIMARY)
     return skip (target, "no node is primary yet");
-  answer = ask_check_answer (answer, &status);
-  if (answer != NULL && serves_already (node, to))
+  int status = ask_check_answer_typed (result);
+
+  if (status == EXIT_OK && serves_already (node, to))
     return skip_server (target, to);
-  if (answer != NULL)
+  if (status == EXIT_OK)
     printf ("%s: this node is %s now\n", target->volume->name,
-            format_get_text (json_object_get (answer, "status"), "state"));
+            format_or_dash (done.status.state_name));
   return status;
 }
 
@@ -168,26 +166,26 @@ switch_one (const struct target *target)
 {
   const char *to = target->line->options[OPTION_TO];
   int status;
-  json_auto_t *node = need_node (target, &status);
+  AUTO (node_status, node) = need_node (target, &status);
 
-  if (node == NULL)
+  if (!node.exists)
     return status;
   /* With the default of a single volume, "other", this host would become
    * primary for the volumes that the other host serves.
    */
-  to = switchover_target (to != NULL ? to : "peer", node);
+  to = switchover_target_typed (to != NULL ? to : "peer", &node);
   if (to == NULL)
     return EXIT_USAGE;
   /* Nodes in sync always get the command, because their roles may be about to
    * change.  Other nodes would refuse it.
    */
-  if (!serves_already (node, to) || node_state_of (node).is_in_sync)
-    return switch_to (target, to, node);
-  node = present_confirm (target->socket, node, &status);
-  if (node == NULL)
+  if (!serves_already (&node, to) || node.state.is_in_sync)
+    return switch_to (target, to, &node);
+  present_confirm_typed (target->socket, &node, &status);
+  if (!node.exists)
     return status;
-  return serves_already (node, to) ? skip_server (target, to)
-                                   : switch_to (target, to, node);
+  return serves_already (&node, to) ? skip_server (target, to)
+                                    : switch_to (target, to, &node);
 }
 
 int
@@ -202,11 +200,9 @@ run_switchover_all (const struct command_line *line)
  * After a split brain, each host may have the newer copy of some volumes.
  */
 static const char *
-discard_refusal (const json_t *status)
+discard_refusal (const struct node_status *status)
 {
-  struct node_state node = node_state_of (status);
-
-  switch (gate_facts_ask_discard (&node)) {
+  switch (gate_facts_ask_discard (&status->state)) {
   case GATE_OPEN: return NULL;
   case GATE_IN_USE:
     return "clients use this copy.  Stop them, or discard the peer's copy";
@@ -219,17 +215,16 @@ discard_refusal (const json_t *status)
 static int
 show_one (const struct target *target)
 {
-  json_auto_t *node = volume_ask_status (target->volume->name,
-                                         target->volume->conf);
-  const json_t *diverged = json_object_get (node, "diverged");
-  uint64_t since = number_at (diverged, "since");
+  AUTO (node_status, node) = volume_ask_status_typed (target->volume->name,
+                                                      target->volume->conf);
+  uint64_t since = node.diverged.since_s;
   char when[SIZE_TEXT];
 
-  if (discard_refusal (node) == NULL) {
+  if (discard_refusal (&node) == NULL) {
     printf ("%s: would lose at most %s, written since %s\n",
-            target->volume->name, SIZE_AT (diverged, "dirty_bytes"),
+            target->volume->name, SIZE_OF (node.diverged.dirty_bytes),
             since != 0 ? format_date (since, when) : "an unknown time");
-    json_object_set_new (target->shown, target->volume->name, json_true ());
+    lists_add_text (target->shown, "%s", target->volume->name);
   }
   return EXIT_OK;
 }
@@ -238,35 +233,36 @@ static int
 discard_one (const struct target *target)
 {
   int status;
-  json_auto_t *node = need_node (target, &status);
-  const json_t *diverged = json_object_get (node, "diverged");
-  const char *name = target->volume->name, *why = discard_refusal (node);
+  AUTO (node_status, node) = need_node (target, &status);
+  const char *name = target->volume->name, *why = discard_refusal (&node);
 
-  if (node == NULL)
+  if (!node.exists)
     return status;
-  if (node_state_of (node).state != STATE_DIVERGED &&
-      !node_state_of (node).has_diverged)
+  if (node.state.state != STATE_DIVERGED && !node.state.has_diverged)
     return skip (target, "it has not diverged");
-  if (why == NULL && target->shown != NULL && !is_true (target->shown, name))
+  if (why == NULL && target->shown != NULL &&
+      !lists_has_text (*target->shown, name))
     why = "its state has changed meanwhile.  Run the command again";
   if (why != NULL)
     return fail_with (EXIT_REFUSED, "not discarded: %s.", why);
-  status = ask_to (target->socket, json_pack ("{s:s}", "command", "discard"));
+  status = ask_to_typed (target->socket, REQUEST ("discard"));
   if (status == EXIT_OK)
     printf ("%s: discarded, with at most %s of writes; the peer resyncs it\n",
-            name, SIZE_AT (diverged, "dirty_bytes"));
+            name, SIZE_OF (node.diverged.dirty_bytes));
   return status;
 }
 
 int
 run_discard_all (const struct command_line *line)
 {
-  json_auto_t *shown = is_given (line, OPTION_YES) ? NULL : json_object ();
-  struct target target = { .line = line, .shown = shown };
+  AUTO (strings, shown) = {};
+  struct target target = { .line = line,
+                           .shown = is_given (line, OPTION_YES) ? NULL
+                                                                : &shown };
 
-  if (shown != NULL)
+  if (target.shown != NULL)
     for_each_volume (&target, show_one);
-  if (json_object_size (shown) > 0 &&
+  if (shown.count > 0 &&
       !terminal_confirm ("Discard these copies of this host?"))
     return fail_with (EXIT_REFUSED, "nothing was changed.");
   return for_each_volume (&target, discard_one);
@@ -286,14 +282,12 @@ is_recent (uint64_t time_s)
 
 /* Returns why this host need not compare the volume of NODE, or NULL. */
 static const char *
-verify_skip_reason (const struct target *target, const json_t *node)
+verify_skip_reason (const struct target *target, const struct node_status *node)
 {
-  if (node_state_of (node).peer_is_in_charge ||
-      node_state_of (node).state == STATE_BACKUP)
+  if (node->state.peer_is_in_charge || node->state.state == STATE_BACKUP)
     return "this node is not primary";
   if (is_given (target->line, OPTION_SCHEDULED) &&
-      is_recent (host_check_compared_s (target->volume,
-                                        node_details_comparison (node).time_s)))
+      is_recent (host_check_compared_s (target->volume, node->compared.time_s)))
     return "it was compared or created in the last 14 days";
   return NULL;
 }
@@ -346,7 +340,7 @@ static int
 verify_one (const struct target *target)
 {
   const char *why;
-  json_auto_t *node = NULL;
+  AUTO (node_status, node) = {};
   int status;
 
   if (run_was_interrupted ())
@@ -355,14 +349,13 @@ verify_one (const struct target *target)
     return skip (target, "this host has no node of it");
   if (host_check_is_disabled (target->volume))
     return skip (target, "its node is disabled");
-  node = ask_for_status (target->socket, &status);
-  if (node == NULL)
+  node = ask_for_status_typed (target->socket, &status);
+  if (!node.exists)
     return status;
-  why = verify_skip_reason (target, node);
+  why = verify_skip_reason (target, &node);
   if (why != NULL)
     status = skip (target, why);
-  else if (verify_has_one_copy (
-             &(struct node_state[]){ node_state_of (node) }[0]))
+  else if (verify_has_one_copy (&node.state))
     status = check_one_copy (target);
   else
     status = verify_target (target, "comparing");

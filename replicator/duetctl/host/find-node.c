@@ -120,10 +120,10 @@ struct node_status
 find_node_status_typed (const char *volume)
 {
   CLEANUP_LOCATION struct location location = location_find (volume);
-  json_t *status;
+  struct node_status status = {};
 
   free (location_choose (&location, &status));
-  return node_status_take (status);
+  return status;
 }
 
 /* With PREFERS_OWN, a node of this host is taken in any state. */
@@ -131,7 +131,7 @@ static char *
 find_named_node (const char *volume, char name[CONF_VOLUME], bool prefers_own)
 {
   CLEANUP_LOCATION struct location location = location_find (volume);
-  json_auto_t *status = NULL;
+  AUTO (node_status, status) = {};
   char *found = NULL;
 
   if (location.is_in_cluster && !(location.is_here && prefers_own))

@@ -46,10 +46,11 @@ location_copy_on (const struct location *location, const char *name)
 }
 
 int
-location_copy_of (const struct location *location, const json_t *status)
+location_copy_of (const struct location *location,
+                  const struct node_status *status)
 {
   if (location->is_in_cluster)
-    return location_copy_on (location, node_details_of (status).name);
+    return location_copy_on (location, status->name);
   return location->is_here ? 0 : -1;
 }
 
@@ -69,30 +70,30 @@ location_reach (const char *volume, const struct volume_conf *conf,
 }
 
 char *
-location_choose (const struct location *location, json_t **status)
+location_choose (const struct location *location, struct node_status *status)
 {
   char *best = NULL;
 
-  *status = NULL;
+  node_status_clear (status);
   if (!location->is_in_cluster) {
-    *status = volume_ask_status (location->volume, location->conf);
-    return *status != NULL ? volume_control (location->volume, location->conf)
-                           : NULL;
+    *status = volume_ask_status_typed (location->volume, location->conf);
+    return status->exists ? volume_control (location->volume, location->conf)
+                          : NULL;
   }
+  *status = node_status_none ();
   for (int i = 0; i < location->count; i++) {
     CLEANUP_FREE char *path = location_reach (location->volume, location->conf,
                                               location->hosts[i]);
-    json_auto_t *answer = path != NULL ? ask_status_quietly (path) : NULL;
+    AUTO (node_status, answer) = path != NULL ? ask_status_quietly_typed (path)
+                                              : node_status_none ();
 
-    if (answer != NULL &&
-        (best == NULL || node_state_of (answer).is_in_charge)) {
+    if (answer.exists && (best == NULL || answer.state.is_in_charge)) {
       free (best);
-      json_decref (*status);
       best = format_text ("%s", path);
-      *status = json_incref (answer);
+      node_status_set (status, &answer);
     }
-    if (node_state_of (answer).is_in_charge ||
-        (location_is_local (location, i) && node_state_of (answer).is_in_sync))
+    if (answer.state.is_in_charge ||
+        (location_is_local (location, i) && answer.state.is_in_sync))
       break;
   }
   return best;
@@ -115,7 +116,7 @@ recorded_id (uint64_t number)
 bool
 location_read_id (const struct location *location, char id[ID_TEXT])
 {
-  json_auto_t *status = NULL;
+  AUTO (node_status, status) = {};
   const char *found;
 
   if (!location->is_in_cluster)
@@ -123,7 +124,7 @@ location_read_id (const struct location *location, char id[ID_TEXT])
   /* The record gets the id shortly after the creation. */
   if ((found = recorded_id (location->conf->key))[0] == '\0') {
     free (location_choose (location, &status));
-    found = node_details_of (status).volume_id;
+    found = status.volume_id;
   }
   return found[0] != '\0' && snprintf (id, ID_TEXT, "%s", found) > 0;
 }
@@ -144,13 +145,14 @@ location_read_room (const struct location *location, int copy, const char *via,
     *free_bytes = here.free_bytes;
     return true;
   }
-  json_auto_t *status = via != NULL
-    ? remote_ask_quietly (via, location->hosts[copy],
-                          WORDS ("status", location->volume, "--json"))
-    : NULL;
+  AUTO (node_status, status) = {};
 
-  *free_bytes = node_details_of (status).free_bytes;
-  return node_details_of (status).has_space;
+  if (via != NULL)
+    remote_ask_quietly_typed (via, location->hosts[copy],
+                              WORDS ("status", location->volume, "--json"),
+                              AS (node_status, &status));
+  *free_bytes = status.space.free_bytes;
+  return status.space.exists;
 }
 
 bool

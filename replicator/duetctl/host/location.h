@@ -30,7 +30,8 @@ int location_copy_on (const struct location *location, const char *name);
 /* Returns the copy whose node has sent STATUS, or -1.  STATUS is from the node
  * of this host, or from location_choose.
  */
-int location_copy_of (const struct location *location, const json_t *status);
+int location_copy_of (const struct location *location,
+                      const struct node_status *status);
 #define location_is_local(location, copy) ((location)->is_here && (copy) == 0)
 /* Returns the index of COPY in conf->nodes. */
 #define location_index(location, copy) \
@@ -43,10 +44,11 @@ char *location_reach (const char *volume, const struct volume_conf *conf,
                       const struct conf_node *node);
 /* Chooses the node that acts for the whole volume.  In a pair, or if its copy
  * is in sync, that is the node of this host.  Otherwise it is the one that
- * serves, or else any that answers.  Returns its socket and sets *STATUS, or
- * returns NULL.  The caller frees both.
+ * serves, or else any that answers.  Returns its socket, or NULL.  Replaces
+ * *STATUS.  The caller frees both.
  */
-char *location_choose (const struct location *location, json_t **status);
+char *location_choose (const struct location *location,
+                       struct node_status *status);
 
 /* Copies the id of a cluster's volume to ID, also if no node runs. */
 bool location_read_id (const struct location *location, char id[ID_TEXT]);
