@@ -191,7 +191,7 @@ confirm_names (const struct command_line *line)
        run != run_snapshot_delete && run != run_group_delete &&
        run != run_backup))
     return EXIT_OK;
-  json_auto_t *names = list_split (list);
+  AUTO (strings, names) = lists_split (list);
 
   return use_confirm_names (names);
 }

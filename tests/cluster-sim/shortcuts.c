@@ -350,9 +350,10 @@ WRAP (char *, files_format, char text[PATH_MAX], const char *format, ...)
 /* ------------------------------------------------------------------ display */
 
 /* The load decides nothing. */
-WRAP (json_t *, guest_load_measure, const struct volume_conf *pair UNUSED,
+WRAP (struct guest_load, guest_load_measure_typed,
+      const struct volume_conf *pair UNUSED,
       const struct volumes *volumes UNUSED,
       const struct volume_rows *rows UNUSED)
 {
-  return NULL;
+  return (struct guest_load){};
 }

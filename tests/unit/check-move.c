@@ -23,15 +23,26 @@ parse (const char *text)
   return value;
 }
 
-static json_t *
+static struct node_status
 healthy_with (const char *changes)
 {
-  json_t *status = parse (
+  json_t *json = parse (
     "{'state': 'backup', 'peer': {'connected': true}, 'generation': {'epoch': "
     "5}}");
+  struct node_status status = {};
 
-  json_object_update_new (status, parse (changes));
+  json_object_update_new (json, parse (changes));
+  schema_take (AS (node_status, &status), json);
   return status;
+}
+
+static struct snapshot_items
+parse_snapshots (const char *text)
+{
+  struct snapshot_items items = {};
+
+  schema_take (AS (snapshot_items, &items), parse (text));
+  return items;
 }
 
 #define LIST(state) \
@@ -54,9 +65,11 @@ static const struct {
 
 START_TEST (the_source_is_checked)
 {
-  json_auto_t *leaving = healthy_with (sources[_i].leaving);
-  json_auto_t *snapshots = parse (sources[_i].snapshots);
-  const struct move_state state = { leaving, NULL, snapshots, 5, ROUND };
+  AUTO (node_status, leaving) = healthy_with (sources[_i].leaving);
+  AUTO (snapshot_items, snapshots) = parse_snapshots (sources[_i].snapshots);
+  const struct move_state state = {
+    &leaving, NULL, { true, snapshots }, 5, ROUND
+  };
   const char *why = NULL;
 
   ck_assert_int_eq (move_check_source (&state, &why), sources[_i].verdict);
@@ -66,43 +79,47 @@ END_TEST
 
 START_TEST (a_move_leaves_two_snapshots_to_the_user)
 {
-  json_auto_t *status = healthy_with ("{}"), *snapshots = json_array ();
-  const struct move_state state = { status, status, snapshots, 0, "" };
+  AUTO (node_status, status) = healthy_with ("{}");
+  AUTO (snapshot_items, snapshots) = {};
   const char *why;
 
   for (unsigned count = 0; count <= 256; count++) {
+    const struct move_state state = {
+      &status, &status, { true, snapshots }, 0, ""
+    };
     unsigned rounds = move_check_rounds (snapshots);
 
     ck_assert (count < 254 ? rounds > 0 && count + rounds <= 254 : rounds == 0);
     ck_assert_int_eq (move_check_source (&state, &why),
                       rounds > 0 ? MOVE_CONTINUE : MOVE_USE_OTHER);
-    json_array_append_new (snapshots, json_object ());
+    vector_add (&snapshots, (struct snapshot_item){ .name = strdup ("other") });
   }
 }
 END_TEST
 
 START_TEST (the_keeper_may_lack_something)
 {
-  json_auto_t *snapshots = parse (
+  AUTO (snapshot_items, snapshots) = parse_snapshots (
     "[{'name': 'both', 'here': true, 'state': 'kept', 'peer': 'kept'},"
     " {'name': 'there', 'here': false, 'state': 'kept', 'peer': 'kept'},"
     " {'name': 'lost', 'here': true, 'state': 'lost', 'peer': null},"
     " {'name': 'overruled.20260301-120000', 'here': true, 'state': 'kept'},"
     " {'name': '" ROUND "', 'here': true, 'state': 'kept'},"
     " {'name': 'only', 'here': true, 'state': 'kept', 'peer': 'lost'}]");
-  json_auto_t *good = healthy_with ("{}");
-  json_auto_t *bad = healthy_with ("{'unreadable': {'ranges': [[0, 4096]]}}");
+  AUTO (node_status, good) = healthy_with ("{}");
+  AUTO (node_status,
+        bad) = healthy_with ("{'unreadable': {'ranges': [[0, 4096]]}}");
 
   ck_assert_str_eq (move_check_missing (snapshots, false), "only");
-  json_array_remove (snapshots, 5);
+  snapshots.at[5].is_here = false;
   ck_assert_ptr_null (move_check_missing (snapshots, false));
   ck_assert_str_eq (move_check_missing (snapshots, true), ROUND);
   ck_assert (move_check_keeper_is_damaged (
-    &(struct move_state){ .leaving = good, .keeper = bad }));
+    &(struct move_state){ .leaving = &good, .keeper = &bad }));
   ck_assert (!move_check_keeper_is_damaged (
-    &(struct move_state){ .leaving = bad, .keeper = good }));
+    &(struct move_state){ .leaving = &bad, .keeper = &good }));
   ck_assert (!move_check_keeper_is_damaged (
-    &(struct move_state){ .leaving = bad, .keeper = bad }));
+    &(struct move_state){ .leaving = &bad, .keeper = &bad }));
 }
 END_TEST
 

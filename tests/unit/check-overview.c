@@ -89,12 +89,16 @@ START_TEST (the_record_and_the_reports_give_the_jobs)
     jobs[_i].entry));
   AUTO (cluster_record, recorded) = {};
   schema_parse (AS (cluster_record, &recorded), record);
-  json_auto_t *reports = parse (
-    files_text ("{'b': {'revision': 5, 'copies': {'k': {%s}}}, "
-                "'c': {'arrived': {'k-6.incoming': 70, 'k-7.incoming': 30}}}",
-                jobs[_i].copy));
-  json_auto_t *found = job_list_build (
+  AUTO (reports, reports) = {};
+  schema_take (
+    AS (reports, &reports),
+    parse (files_text (
+      "[{'host': 'b', 'revision': 5, 'copies': {'k': {%s}}}, "
+      "{'host': 'c', 'arrived': {'k-6.incoming': 70, 'k-7.incoming': 30}}]",
+      jobs[_i].copy)));
+  AUTO (view_jobs, list) = job_list_build (
     &(struct cluster){ .record = recorded, .reports = reports });
+  json_auto_t *found = schema_render (AS (view_jobs, &list));
 
   expect (found, jobs[_i].jobs);
 }
@@ -102,19 +106,21 @@ END_TEST
 
 /* Makes the view that follows *VIEW at NOW_S.  Is its job stuck? */
 static bool
-is_stuck_at (json_t **view, uint64_t now_s, int done_bytes)
+is_stuck_at (struct saved_view *view, uint64_t now_s, int done_bytes)
 {
-  json_auto_t *before = *view;
+  AUTO (saved_view, before) = *view;
 
-  *view = parse (
-    files_text ("{'jobs': " MOVE ", 'done_bytes': %d}]}", done_bytes));
-  job_list_mark_stuck (*view, before, now_s * 1000);
-  return is_true (json_array_get (cluster_view_of (*view).jobs, 0), "stuck");
+  *view = (struct saved_view){};
+  schema_take (
+    AS (saved_view, view),
+    parse (files_text ("{'jobs': " MOVE ", 'done_bytes': %d}]}", done_bytes)));
+  job_list_mark_stuck (view, &before, now_s * 1000);
+  return view->jobs.at[0].is_stuck;
 }
 
 START_TEST (a_job_is_stuck_after_a_minute_without_progress)
 {
-  json_auto_t *view = NULL;
+  AUTO (saved_view, view) = {};
 
   ck_assert (!is_stuck_at (&view, 100, 1));
   ck_assert (!is_stuck_at (&view, 150, 2));

@@ -18,60 +18,71 @@ static const struct {
   { "ppo", false }, { "cco", false }, { "pp-", false }, { "---", false },
 };
 
-static json_t *
+static struct report
 new_report (const char *host)
 {
-  return json_pack ("{s:s, s:{s:{s:s}}}", "host", host, "copies", "k", "state",
-                    "primary");
+  struct report report = {};
+
+  schema_take (AS (report, &report),
+               json_pack ("{s:s, s:{s:{s:s}}}", "host", host, "copies", "k",
+                          "state", "primary"));
+  return report;
 }
 
 /* Returns the report of HOST as the others read it. */
-static json_t *
+static struct report
 stored_report (const char *host, char kind)
 {
-  json_auto_t *report = new_report (host), *none = json_object ();
+  AUTO (report, report) = new_report (host);
   struct cluster_hosts away = { &(struct cluster_host){ .id = "away" },
                                 kind == 'c' ? 0 : 1 };
-  json_auto_t *value = kind == 'o' ? json_incref (report)
-                                   : report_pack_encode (report, away, none);
+  CLEANUP_FREE char *value = kind == 'o'
+    ? schema_dump (AS (report, &report))
+    : report_pack_encode (&report, away, (struct reports){});
+  struct report stored = {};
 
-  return kind != '-' ? report_pack_decode (value) : NULL;
+  ck_assert (report_pack_decode (value, &stored));
+  return stored;
 }
 
 START_TEST (a_report_is_packed_only_if_all_hosts_can_read_it)
 {
   AUTO (cluster_hosts, hosts) = {};
-  json_auto_t *reports = json_object ();
-  json_auto_t *report = new_report ("a");
+  AUTO (reports, reports) = {};
+  AUTO (report, back) = {};
+  AUTO (report, report) = new_report ("a");
 
   for (int i = 0; clusters[_i].hosts[i] != '\0'; i++) {
     const char id[] = { (char) ('a' + i), '\0' };
 
     vector_add (&hosts, (struct cluster_host){ .id = strdup (id) });
-    json_object_set_new (reports, id,
-                         stored_report (id, clusters[_i].hosts[i]));
+    if (clusters[_i].hosts[i] != '-')
+      vector_add (&reports, stored_report (id, clusters[_i].hosts[i]));
   }
-  json_auto_t *value = report_pack_encode (report, hosts, reports);
-  json_auto_t *back = report_pack_decode (value);
+  CLEANUP_FREE char *text = report_pack_encode (&report, hosts, reports);
+  json_auto_t *value = json_loads (text, 0, NULL);
 
+  ck_assert (report_pack_decode (text, &back));
   ck_assert_int_eq (!has_key (value, "copies"), clusters[_i].is_packed);
-  ck_assert (json_equal (back, report));
+  ck_assert_int_eq (back.was_packed, clusters[_i].is_packed);
+  ck_assert (schema_equal (AS (report, &back), AS (report, &report)));
 }
 END_TEST
 
 START_TEST (a_cut_report_is_no_report)
 {
-  json_auto_t *report = new_report ("a"), *none = json_object ();
-  json_auto_t *value = report_pack_encode (report, (struct cluster_hosts){},
-                                           none);
+  AUTO (report, report) = new_report ("a");
+  CLEANUP_FREE char *whole = report_pack_encode (
+    &report, (struct cluster_hosts){}, (struct reports){});
+  json_auto_t *value = json_loads (whole, 0, NULL);
   const char *text = text_at (value, "zstd");
 
   ck_assert_uint_gt (strlen (text), 0);
   for (size_t length = 0; length < strlen (text); length++) {
-    json_auto_t *cut = json_pack ("{s:s, s:s%}", "host", "a", "zstd", text,
-                                  length);
+    const char *cut = files_text ("{\"host\": \"a\", \"zstd\": \"%.*s\"}",
+                                  (int) length, text);
 
-    ck_assert_ptr_null (report_pack_decode (cut));
+    ck_assert (!report_pack_decode (cut, &report));
   }
 }
 END_TEST

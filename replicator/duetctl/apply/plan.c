@@ -112,10 +112,10 @@ may_restart (const struct apply_volume *volume, int i)
 
   if (!survey_needs_restart (entry) || !node.is_in_sync || node.lacks_etcd)
     return true;
-  AUTO (maintenance, maintenance) = maintenance_load_typed ();
+  AUTO (maintenance, maintenance) = maintenance_load ();
   enum gate_answer answer = GATE_ASK (
     GATE_RESTART, .own = GATE_CURRENT, .other = GATE_CURRENT,
-    .other_is_in_maintenance = maintenance_has_host_typed (
+    .other_is_in_maintenance = maintenance_has_host (
       &maintenance, volume->hosts[1 - i]->node->name));
 
   return answer == GATE_OPEN ||

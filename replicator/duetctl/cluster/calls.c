@@ -101,7 +101,7 @@ calls_sync_all (struct cluster *cluster, const char *key)
 
     if (node == NULL || strcmp (host->id, cluster->me) == 0 ||
         record_has_retired (strtoull (host->id, NULL, 16)) ||
-        (key[0] != '\0' && !has_key (cluster->reports, host->id)) ||
+        (key[0] != '\0' && !cluster_has_report (cluster, host->id)) ||
         !reach_has_ssh (node))
       continue;
     has_part[node - pair->nodes] = key[0] == '\0' ||
@@ -134,10 +134,10 @@ has_compared (const struct node_state *node)
 static bool
 has_waiting_spare (const struct cluster *cluster, const char *key)
 {
-  json_auto_t *spares = spares_of_cluster (cluster);
+  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
 
-  list_foreach (spare, spares)
-    if (strcmp (typed_spare (spare).key, key) == 0 && typed_spare (spare).waits)
+  vector_foreach (spare, spares)
+    if (strcmp (spare->key, key) == 0 && spare->waits)
       return true;
   return false;
 }
@@ -148,27 +148,30 @@ calls_await_spares (struct cluster *cluster, const char *key)
 {
   enum { ROUNDS = 8 };
   const char *name = files_text ("%s", cluster_entry (cluster, key)->name);
-  json_auto_t *status = NULL;
+  uint64_t different_blocks = 0;
 
   for (int round = 0; round < ROUNDS; round++) {
     if (!calls_sync_all (cluster, key))
       return false;
-    json_decref (status);
-    status = AWAIT (.volume = name, .is_on_any_host = true,
-                    .is_over = has_compared, .limit_ms = AWAIT_NO_LIMIT);
+    AUTO (node_status, status) = AWAIT_typed (.volume = name,
+                                              .is_on_any_host = true,
+                                              .is_over = has_compared,
+                                              .limit_ms = AWAIT_NO_LIMIT);
+
+    different_blocks = status.verify.different_blocks;
     if (!has_waiting_spare (cluster, key))
       break;
   }
-  json_auto_t *spares = spares_of_cluster (cluster);
+  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
 
-  list_foreach (spare, spares) {
+  vector_foreach (spare, spares) {
     CLEANUP_FREE char *place = spares_format (spare);
 
-    if (strcmp (typed_spare (spare).key, key) == 0)
+    if (strcmp (spare->key, key) == 0)
       printf ("%s: the old copy %s stays, because %s.  See: duetctl list\n",
-              name, place, typed_spare (spare).reason);
+              name, place, spare->reason);
   }
-  return node_details_comparison (status).different_blocks == 0 ||
+  return different_blocks == 0 ||
     fail_with (false, "%s: its current copies differ.  See: duetctl list",
                name);
 }

@@ -14,36 +14,12 @@
 #include "duetctl/run/reach.h"
 #include "etcd-move.h"
 
-/* What another host has answered. */
-struct offer {
-  struct cluster_record record;
-  json_t *host_list, *files; /* NULL: it has nothing newer */
-  const char *ca, *urls;     /* of its etcd */
-  uint64_t cluster_id;
-};
-
-static struct offer
-parse_offer (const json_t *answer)
-{
-  const json_t *etcd = json_object_get (answer, "etcd");
-  json_t *host_list = json_object_get (answer, "hosts");
-
-  return (struct offer){ .record = cluster_record_take (
-                           json_incref (json_object_get (answer, "record"))),
-                         .host_list = host_list,
-                         .files = json_object_get (answer, "files"),
-                         .ca = text_at (etcd, "ca"),
-                         .urls = text_at (etcd, "urls"),
-                         .cluster_id = id_at (host_list, "id") };
-}
-
-static json_t *
+static struct request_etcd
 describe_etcd (const struct volume_conf *pair)
 {
-  CLEANUP_FREE char *urls = instance_get_urls (pair);
-
-  return json_pack ("{s:s?, s:s}", "ca", conf_value (pair, "etcd-ca"), "urls",
-                    urls);
+  return (struct request_etcd){ true,
+                                lists_copy_text (conf_value (pair, "etcd-ca")),
+                                instance_get_urls (pair) };
 }
 
 static bool
@@ -85,10 +61,11 @@ catch_up_lacks_host (const struct volume_conf *pair,
 
 /* The record gets a new host only after all hosts have its line. */
 static bool
-offers_new_host (const struct volume_conf *pair, const struct offer *offer)
+offers_new_host (const struct volume_conf *pair,
+                 const struct request_offer *offer)
 {
-  CLEANUP_CONF struct volume_conf *next = edit_parse (
-    text_at (offer->files, pair->path));
+  const char *text = lists_get (offer->files, pair->path);
+  CLEANUP_CONF struct volume_conf *next = edit_parse (text != NULL ? text : "");
 
   for (int i = 0; next != NULL && i < next->node_count; i++)
     if (has_missed (pair, next->nodes[i].name))
@@ -117,59 +94,31 @@ find_record (struct cluster *cluster, uint64_t revision)
   return move.is_current && move.revision > revision;
 }
 
-static json_t *
-read_applied_files (const struct volume_conf *pair)
+bool
+catch_up_answer (struct cluster *cluster, const struct request *request,
+                 struct request_offer *offer)
 {
-  AUTO (pairs, files) = {};
+  const struct volume_conf *pair = cluster->pair;
+
+  offer->etcd = describe_etcd (pair);
+  if (schema_equal (AS (request_etcd, &offer->etcd),
+                    AS (request_etcd, &request->etcd)) &&
+      request->host_count >= (uint64_t) pair->node_count)
+    return false;
+  if (!find_record (cluster,
+                    request->has_revision ? request->revision : UINT64_MAX) ||
+      cluster->record.is_frozen ||
+      record_has_retired (strtoull (request->host, NULL, 16)) ||
+      !cluster_record_has_host (&cluster->record, request->host) ||
+      !shared_files_read (pair, &offer->files))
+    return false;
   CLEANUP_FREE char *text = applied_text (pair);
 
-  if (!shared_files_read (pair, &files))
-    return NULL;
-
   if (text != NULL)
-    lists_set (&files, pair->path, text);
-  return schema_render ((struct schema_ref){ &applied_files_schema, &files });
-}
-
-/* What the host that asks has at present. */
-struct question {
-  const char *host;
-  json_t *etcd;
-  uint64_t host_count;
-  uint64_t revision; /* of its record; UINT64_MAX if it does not say */
-};
-
-static struct question
-parse_question (const json_t *request)
-{
-  return (struct question){
-    .host = text_at (request, "host"),
-    .etcd = json_object_get (request, "etcd"),
-    .host_count = number_at (request, "host_count"),
-    .revision = has_key (request, "revision") ? number_at (request, "revision")
-                                              : UINT64_MAX,
-  };
-}
-
-json_t *
-catch_up_answer (struct cluster *cluster, const json_t *request)
-{
-  json_auto_t *etcd = describe_etcd (cluster->pair);
-  struct question question = parse_question (request);
-
-  if (json_equal (etcd, question.etcd) &&
-      question.host_count >= (uint64_t) cluster->pair->node_count)
-    return json_object ();
-  if (!find_record (cluster, question.revision) || cluster->record.is_frozen ||
-      record_has_retired (strtoull (question.host, NULL, 16)) ||
-      !cluster_record_has_host (&cluster->record, question.host))
-    return json_object ();
-  AUTO (record_file, hosts) = record_to_file (record_stored ());
-
-  return json_pack ("{s:O, s:o, s:o, s:o}", "etcd", etcd, "record",
-                    schema_render (AS (cluster_record, &cluster->record)),
-                    "hosts", schema_render (AS (record_file, &hosts)), "files",
-                    read_applied_files (cluster->pair));
+    lists_set (&offer->files, pair->path, text);
+  offer->host_list = record_to_file (record_stored ());
+  cluster_record_set (&offer->record, &cluster->record);
+  return true;
 }
 
 /* ---------------------------------------------------------------- this host */
@@ -231,13 +180,12 @@ follow_record (struct cluster *cluster, const struct cluster_record *record)
 }
 
 static bool
-store_files (const struct offer *offer)
+store_files (const struct request_offer *offer)
 {
-  AUTO (pairs, files) = pairs_take (json_incref (offer->files));
 
-  return conf_files_write (instance_urls_path (offer->ca),
-                           files_text ("%s\n", offer->urls)) &&
-    applied_store (files, true);
+  return conf_files_write (instance_urls_path (offer->etcd.ca),
+                           files_text ("%s\n", offer->etcd.urls)) &&
+    applied_store (offer->files, true);
 }
 
 /* The move is over for the other hosts, so the previous etcd is of no use. */
@@ -258,7 +206,8 @@ leave_previous_etcd (const struct cluster *cluster,
 
 /* Returns true if pair.conf was replaced. */
 static bool
-adopt (struct cluster *cluster, const char *source, const struct offer *offer)
+adopt (struct cluster *cluster, const char *source,
+       const struct request_offer *offer)
 {
   CLEANUP_CLOSE int pair_lock = lock_try_pair ();
 
@@ -272,17 +221,16 @@ adopt (struct cluster *cluster, const char *source, const struct offer *offer)
   if (lock == -1 || !catch_up_has_same_etcd (pair, cluster->pair) ||
       offer->record.revision < stored.revision)
     return false;
-  AUTO (record_file, hosts) = record_file_take (json_incref (offer->host_list));
 
   /* A removed host must lose its login here before the new keys arrive. */
-  if (!change_adopt_record (&hosts))
+  if (!change_adopt_record (&offer->host_list))
     return false;
   complain ("this host has missed a change of the cluster.  It takes %s and "
             "the keys from %s.",
             cluster->pair->path, source);
   /* A backup may have the task of a change that has long been complete. */
   task_end (PAIR_NAME, TASK_APPLY);
-  if (has_etcd (cluster->pair, offer->ca))
+  if (has_etcd (cluster->pair, offer->etcd.ca))
     return store_files (offer);
   if (!follow_record (cluster, &offer->record) || !store_files (offer))
     return false;
@@ -315,26 +263,28 @@ catch_up_fetch (void)
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return false;
   const struct volume_conf *pair = cluster.pair;
-  json_auto_t *request = json_pack (
-    "{s:s, s:o, s:s, s:o, s:i}", "step", "files", "revision",
-    number_json (find_known_revision (pair)), "host", cluster.me, "etcd",
-    describe_etcd (pair), "host_count", pair->node_count);
+  AUTO (request_etcd, etcd) = describe_etcd (pair);
+  const struct request request = {
+    .step = "files",
+    .host = cluster.me,
+    .etcd = etcd,
+    .host_count = (uint64_t) pair->node_count,
+    .revision = find_known_revision (pair),
+    .has_revision = true,
+  };
 
   volume_foreach_other (node, pair) {
-    /* pair.conf may still list a host that is retired. */
-    json_auto_t *answer = record_find_name (node->name) != NULL &&
-        reach_has_ssh (node)
-      ? remote_send (volume_via (pair), node, WORDS ("host", "--second"),
-                     request)
-      : NULL;
-    struct offer offer = parse_offer (answer);
-    AUTO (cluster_record, owned) = offer.record;
+    AUTO (request_offer, offer) = {};
 
-    if (offer.files == NULL || offer.cluster_id != record_stored ()->id)
+    /* pair.conf may still list a host that is retired. */
+    if (record_find_name (node->name) != NULL && reach_has_ssh (node))
+      request_send (pair, node, &request, AS (request_offer, &offer));
+    if (offer.files.count == 0 || offer.etcd.ca == NULL ||
+        offer.host_list.id != record_stored ()->id)
       continue;
     /* All members that this host knew may have been replaced. */
-    if (has_etcd (pair, offer.ca) && !offers_new_host (pair, &offer))
-      instance_store_urls (pair, offer.urls);
+    if (has_etcd (pair, offer.etcd.ca) && !offers_new_host (pair, &offer))
+      instance_store_urls (pair, offer.etcd.urls);
     else if (adopt (&cluster, node->name, &offer))
       return true;
   }

@@ -20,7 +20,10 @@ bool catch_up_has_same_etcd (const struct volume_conf *a,
 void catch_up_check (const struct cluster *cluster, struct findings *findings);
 /* Asks the other hosts.  Returns true if pair.conf was replaced. */
 bool catch_up_fetch (void);
-/* Answers the REQUEST of such a host. */
-json_t *catch_up_answer (struct cluster *cluster, const json_t *request);
+/* Answers the REQUEST of such a host.  Returns false if there is nothing to
+ * OFFER.
+ */
+bool catch_up_answer (struct cluster *cluster, const struct request *request,
+                      struct request_offer *offer);
 
 #endif /* DUET_DUETCTL_CATCH_UP_H */

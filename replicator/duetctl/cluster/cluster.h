@@ -15,9 +15,11 @@
 #include "duetctl/decide/place.h"
 #include "duetctl/host/files.h"
 #include "duetctl/record/cluster-record.h"
-#include "duetctl/record/typed.h"
+
 #include "duetctl/volume/volumes.h"
 #include "gateway.h"
+#include "health/view.h"
+#include "reported.h"
 #include "request.h"
 
 VECTOR (advice_list, struct advice *);
@@ -28,7 +30,7 @@ struct cluster {
   char me[ID_TEXT];
   struct cluster_record record;   /* it does not exist if a read has failed */
   unsigned reads;                 /* counts how often that was replaced */
-  json_t *reports;                /* by host; a host without one is away */
+  struct reports reports;         /* a host without one is away */
   char revision[GATEWAY_NUMBER];  /* of the record's key in etcd */
   char lease[GATEWAY_NUMBER];     /* of this host's report in etcd, or "" */
   struct place_view view;         /* see view_build */
@@ -46,10 +48,11 @@ struct cluster {
 /* For a change.  Returns NULL if there is no such volume. */
 #define cluster_find_entry(cluster, text) \
   ((struct cluster_entry *) vector_find ((cluster)->record.volumes, key, text))
-#define cluster_host(cluster, id)      cluster_record_host (&(cluster)->record, id)
-#define cluster_host_name(cluster, id) (cluster_host (cluster, id)->name)
-#define cluster_report_of(cluster, host) \
-  typed_report (json_object_get ((cluster)->reports, host))
+#define cluster_host(cluster, id)        cluster_record_host (&(cluster)->record, id)
+#define cluster_host_name(cluster, id)   (cluster_host (cluster, id)->name)
+#define cluster_report_of(cluster, host) reported_by ((cluster)->reports, host)
+#define cluster_has_report(cluster, host) \
+  (cluster_report_of (cluster, host)->exists)
 /* Does the present sync leave out the volume KEY? */
 #define cluster_skips(cluster, key) \
   ((cluster)->changed.count > 0 && !lists_has_text ((cluster)->changed, key))
@@ -88,8 +91,10 @@ void cluster_repeat_freeze (struct cluster *cluster);
 /* Stores the first RECORD in a new etcd. */
 bool cluster_seed (struct cluster *cluster,
                    const struct cluster_record *record);
-/* Stores this host's REPORT, which expires unless it is renewed. */
-bool cluster_report (struct cluster *cluster, json_t *report);
+/* Puts a copy of this host's REPORT among cluster->reports. */
+void cluster_note_report (struct cluster *cluster, const struct report *report);
+/* Also stores it in etcd, where it expires unless it is renewed. */
+bool cluster_report (struct cluster *cluster, struct report *report);
 /* Sets what the key of the volume with this metadata ID says. */
 void cluster_read_generation (struct cluster *cluster, const char *id,
                               struct place_generation *generation);
@@ -129,10 +134,11 @@ const char *view_find_removed_host (const struct cluster *cluster,
 /* Copies the key of the volume NAME to KEY, if there is one. */
 bool view_find_volume (const struct cluster *cluster, const char *name,
                        char key[ID_TEXT]);
-/* Returns what HOST reports about its node of the present placement, or NULL.
+/* Returns what HOST reports about its node of the present placement.  That may
+ * not exist.
  */
-json_t *view_copy (const struct cluster *cluster, const char *key,
-                   const char *host);
+const struct reported_copy *view_copy (const struct cluster *cluster,
+                                       const char *key, const char *host);
 /* Checks with the gate that the copy of VOLUME may leave the host FROM. */
 bool view_check_move (const struct cluster *cluster,
                       const struct place_volume *volume, int from);
@@ -163,26 +169,29 @@ void report_refresh (void);
 /* Returns the record from etcd, or else this host's copy.  In a pair, it does
  * not exist.  Prints no error.
  */
-struct cluster_record report_newest_record_typed (void);
-json_t *report_newest_record (void);
+struct cluster_record report_newest_record (void);
+
 /* Returns the name, id, state and number of copies of each host. */
-json_t *report_hosts (const struct cluster *cluster);
+struct view_hosts report_hosts (const struct cluster *cluster);
 /* Returns the host whose node knows most about the volume KEY, or "". */
 const char *report_best_host (const struct cluster *cluster, const char *key);
 /* Returns the saved state of POOL for each host of PAIR, this one first. */
-json_t *report_pool (const struct volume_conf *pair, const char *pool);
-/* Add the saved spares of all hosts to the LIST of volumes, or print them. */
-void report_add_spares (json_t *list);
+struct pool_hosts report_pool (const struct volume_conf *pair,
+                               const char *pool);
+
+/* Return or print the saved spares of all hosts. */
+struct reported_spares report_saved_spares (void);
 void report_show_spares (void);
 
 /* --------------------------------------------------------------- job-list.c */
 
 /* Returns the running jobs, as in health/overview.h. */
-json_t *job_list_build (const struct cluster *cluster);
+struct view_jobs job_list_build (const struct cluster *cluster);
 /* Marks the jobs of VIEW that have not advanced for a minute.  BEFORE is the
- * previous view, or NULL.
+ * previous view.
  */
-void job_list_mark_stuck (json_t *view, const json_t *before, uint64_t now_ms);
+void job_list_mark_stuck (struct saved_view *view,
+                          const struct saved_view *before, uint64_t now_ms);
 
 /* ------------------------------------------------------------- etcd-check.c */
 
@@ -321,8 +330,8 @@ bool sync_prepare_restart (const struct cluster *cluster, const char *key,
 /* Takes the lock, reads the record, follows it, and reports.  The
  * errors of single volumes are in cluster->errors, and are no failure.
  */
-bool sync_host_typed (struct cluster *cluster);
-json_t *sync_host (struct cluster *cluster);
+bool sync_host (struct cluster *cluster);
+
 /* The same for a command that changes the volume KEY, or all if KEY is "".
  * Leaves the volumes to the timer whose entries this host has seen before.
  */
@@ -411,8 +420,8 @@ struct takeover_result;
  */
 int use_confirm_name (const char *name);
 /* The same before a command, for those of NAMES that belong to a cluster. */
-int use_confirm_names_typed (struct strings names);
-int use_confirm_names (const json_t *names);
+int use_confirm_names (struct strings names);
+
 /* What takeover_run is for a pair. */
 int use_volume (const struct takeover_request *request, const char *name,
                 struct takeover_result *result);

@@ -117,22 +117,24 @@ copy_files_read (const char *file, struct copy_contents *contents)
   return snapshots_summarize (file, &contents->snapshots) == 0;
 }
 
-json_t *
+struct reported_spare
 copy_files_measure (const char *file)
 {
-  json_auto_t *paths = files_glob (
+  AUTO (strings, paths) = files_glob_typed (
     files_text ("%s{," SUMS_ENDING ",.snapshots/*}", file));
   struct stat data = { .st_size = 0 }, one;
   uint64_t bytes = 0;
 
   lstat (file, &data);
-  list_foreach (path, paths)
-    if (lstat (json_string_value (path), &one) == 0)
+  vector_foreach (path, paths)
+    if (lstat (*path, &one) == 0)
       bytes += (uint64_t) one.st_blocks * 512;
-  return json_pack ("{s:o, s:o, s:I, s:I}", "file", text_json (file), "bytes",
-                    number_json (bytes), "size_bytes",
-                    (json_int_t) data.st_size, "written",
-                    (json_int_t) data.st_mtime);
+  return (struct reported_spare){ .file = lists_copy_text (file),
+                                  .bytes = bytes,
+                                  .size_bytes = (uint64_t) data.st_size,
+                                  .written_s = data.st_mtime > 0
+                                    ? (uint64_t) data.st_mtime
+                                    : 0 };
 }
 
 /* The page cache could hide a bad sector. */

@@ -63,9 +63,10 @@ answers (const struct strings *urls)
   return cluster_answers_at (list);
 }
 
-enum member_state { MEMBER_UP, MEMBER_UNREACHABLE, MEMBER_WITHOUT_QUORUM };
+#define UNREACHABLE "unreachable"
 
-static enum member_state
+/* Returns the state for struct view_member. */
+static const char *
 check_member (const struct cluster *cluster,
               const struct gateway_member *member, const struct ports *ports,
               struct findings *findings)
@@ -87,13 +88,13 @@ check_member (const struct cluster *cluster,
     }
     findings_note (findings, FINDING_MEMBER_UNREACHABLE, name, here,
                    closed->address, FINDINGS_NUMBER (closed->port));
-    return MEMBER_UNREACHABLE;
+    return UNREACHABLE;
   }
   /* If no member has sent the record, further reads would only take long. */
   if (cluster->record.exists && answers (lists[0]))
-    return MEMBER_UP;
+    return "up";
   findings_note (findings, FINDING_MEMBER_SILENT, name);
-  return MEMBER_WITHOUT_QUORUM;
+  return "no quorum";
 }
 
 /* A learner has no vote, and a member without a name has never started. */
@@ -104,21 +105,16 @@ is_voter (const struct gateway_member *member)
     member->client_urls.count > 0;
 }
 
-/* Returns the "members" of overview.h.  Adds the names of those with a closed
- * port to UNREACHABLE, which may be NULL.
- */
-static json_t *
-check_voters (const struct cluster *cluster, struct findings *findings,
-              struct strings *unreachable)
+/* Returns the state of each one. */
+static struct view_members
+check_voters (const struct cluster *cluster, struct findings *findings)
 {
-  static const char *const names[] = { [MEMBER_UP] = "up",
-                                       [MEMBER_UNREACHABLE] = "unreachable",
-                                       [MEMBER_WITHOUT_QUORUM] = "no quorum" };
+
   AUTO (gateway_members, listed) = cluster->members.count == 0
     ? members_list (cluster->etcd)
     : (struct gateway_members){};
   struct gateway_members members = listed.count > 0 ? listed : cluster->members;
-  json_t *states = json_array ();
+  struct view_members states = {};
   struct ports ports = { .count = 0 };
 
   vector_foreach (member, members)
@@ -127,17 +123,13 @@ check_voters (const struct cluster *cluster, struct findings *findings,
       add_ports (&ports, &member->peer_urls);
     }
   probe_all (ports.probes, ports.count, LIMIT_PROBE_NODE_MS);
-  vector_foreach (member, members) {
-    if (!is_voter (member))
-      continue;
-    const char *host = member->name;
-    enum member_state state = check_member (cluster, member, &ports, findings);
-
-    json_array_append_new (
-      states, json_pack ("{s:s, s:s}", "host", host, "state", names[state]));
-    if (state == MEMBER_UNREACHABLE && unreachable != NULL)
-      lists_add_text (unreachable, "%s", host);
-  }
+  vector_foreach (member, members)
+    if (is_voter (member))
+      vector_add (
+        &states,
+        (struct view_member){
+          lists_copy_text (member->name),
+          lists_copy_text (check_member (cluster, member, &ports, findings)) });
   return states;
 }
 
@@ -145,9 +137,12 @@ struct strings
 etcd_check_list_unreachable (const struct cluster *cluster)
 {
   CLEANUP_FINDINGS struct findings unused = { NULL };
+  AUTO (view_members, members) = check_voters (cluster, &unused);
   struct strings names = {};
 
-  json_decref (check_voters (cluster, &unused, &names));
+  vector_foreach (member, members)
+    if (strcmp (member->state, UNREACHABLE) == 0)
+      lists_add_text (&names, "%s", member->host);
   return names;
 }
 
@@ -155,11 +150,10 @@ void
 etcd_check_members (const struct cluster *cluster, bool is_writable,
                     struct findings *findings)
 {
-  json_auto_t *states = check_voters (cluster, findings, NULL);
-  json_auto_t *result = json_pack ("{s:b, s:O}", "writable", is_writable,
-                                   "members", states);
+  AUTO (saved_etcd, result) = { true, is_writable,
+                                check_voters (cluster, findings) };
 
-  world_store (WORLD_ETCD, result);
+  world_store_typed (WORLD_ETCD, AS (saved_etcd, &result));
 }
 
 void

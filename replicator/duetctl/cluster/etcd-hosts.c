@@ -219,10 +219,11 @@ is_connected (const struct node_state *node)
 static bool
 connects_soon (const struct cluster_entry *entry)
 {
-  json_auto_t *status = AWAIT (.volume = entry->name, .is_on_any_host = true,
+  AUTO (node_status,
+        status) = AWAIT_typed (.volume = entry->name, .is_on_any_host = true,
                                .is_over = is_connected, .limit_ms = CONNECT_MS);
 
-  return node_state_of (status).is_connected;
+  return status.state.is_connected;
 }
 
 /* If the previous etcd fails during the move, a node that serves alone has to
@@ -566,7 +567,7 @@ etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
   if (!calls_sync_all (&cluster, ""))
     return EXIT_REFUSED;
   vector_foreach (host, cluster.record.hosts)
-    if (!has_key (cluster.reports, host->id))
+    if (!cluster_has_report (&cluster, host->id))
       status = fail_with (EXIT_REFUSED, "%s does not report to the cluster.",
                           host->name);
   return keeps_etcd || check_new_members (&cluster) ? status : EXIT_REFUSED;

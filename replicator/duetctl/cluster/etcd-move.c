@@ -327,7 +327,7 @@ move_volume (struct work *work, const struct cluster_entry *entry, uint64_t id,
   struct etcd_volume volume = {
     .has_key = result == KEY_TRANSFER_DONE,
     .is_node_stale = is_node_stale (name),
-    .is_peer_up = has_key (cluster->reports, peer),
+    .is_peer_up = cluster_has_report (cluster, peer),
     .has_peer_moved = etcd_move_part (&work->move, peer) != PHASE_PART_NODES,
   };
   unsigned steps = etcd_plan_volume (&volume);

@@ -11,32 +11,40 @@
 #define ADVICE "To see a plan, run: duetctl rebalance"
 
 /* Adds the time and the reads since this host's previous REPORT. */
-static struct typed_guest
-follow_remote_guest (const json_t *report, const char *key, const char *name)
+static void
+follow_remote_guest (struct reported_guest *guest, const struct report *report,
+                     const char *name)
 {
-  struct typed_guest last = queue_record_guest_of (
-    json_object_get (typed_report (report).guests, key));
-  uint64_t now_ms = clock_ms (), rate = queue_record_read_rate (report, name);
-  uint64_t passed_ms = last.clock_ms != 0 ? now_ms - last.clock_ms : 0;
+  const struct reported_guest *last = vector_find (report->guests, key,
+                                                   guest->key);
+  const struct guest_rates *rates = vector_find (report->load.volumes, volume,
+                                                 name);
 
-  return (struct typed_guest){ now_ms, last.remote_ms + passed_ms,
-                               last.read_bytes + rate * passed_ms / 1000 };
+  guest->is_remote = true;
+  guest->clock_ms = clock_ms ();
+  if (last == NULL || !last->is_remote)
+    return;
+  uint64_t passed_ms = guest->clock_ms - last->clock_ms;
+
+  guest->remote_ms = last->remote_ms + passed_ms;
+  guest->read_bytes = last->read_bytes +
+    (rates != NULL ? rates->read * passed_ms / 1000 : 0);
 }
 
-json_t *
-hints_describe_guests (const struct cluster *cluster, const json_t *last)
+struct reported_guests
+hints_describe_guests (const struct cluster *cluster, const struct report *last)
 {
   CLEANUP_FREE char *used = proxy_ask_connections ();
-  json_t *guests = json_object ();
+  struct reported_guests guests = {};
 
   vector_foreach (entry, cluster->record.volumes) {
-    struct typed_guest guest = { .clock_ms = 0 };
-
     if (proxy_ask_count_clients (used, entry->name) == 0)
       continue;
+    struct reported_guest guest = { .key = lists_copy_text (entry->key) };
+
     if (!entry_has_host (entry, cluster->me))
-      guest = follow_remote_guest (last, entry->key, entry->name);
-    json_object_set_new (guests, entry->key, queue_record_guest (&guest));
+      follow_remote_guest (&guest, last, entry->name);
+    vector_add (&guests, guest);
   }
   return guests;
 }
@@ -46,12 +54,12 @@ hints_describe_guests (const struct cluster *cluster, const json_t *last)
 static bool
 is_remote_and_busy (const struct cluster *cluster, const char *key, int host)
 {
-  const json_t *report = json_object_get (cluster->reports,
-                                          view_host (cluster, host));
-  struct typed_guest guest = queue_record_guest_of (
-    json_object_get (typed_report (report).guests, key));
+  const struct report *report = cluster_report_of (cluster,
+                                                   view_host (cluster, host));
+  const struct reported_guest *guest = vector_find (report->guests, key, key);
 
-  return hint_is_remote_and_busy (guest.remote_ms, guest.read_bytes);
+  return guest != NULL &&
+    hint_is_remote_and_busy (guest->remote_ms, guest->read_bytes);
 }
 
 /* Sets a bit in *EMPTY for each host that is empty.  Returns true if there is
@@ -72,7 +80,7 @@ find_candidates (const struct cluster *cluster, unsigned *empty)
 
 static void
 add_hints (const struct cluster *cluster, const struct rebalance_plan *plan,
-           int host, bool is_empty, json_t *hints)
+           int host, bool is_empty, struct strings *hints)
 {
   const char *name = NULL;
   size_t arriving = 0, remote = 0;
@@ -87,26 +95,23 @@ add_hints (const struct cluster *cluster, const struct rebalance_plan *plan,
       name = cluster_entry (cluster, key)->name;
   }
   if (is_empty && arriving > 0)
-    json_array_append_new (
-      hints,
-      json_sprintf ("%s is nearly empty, while other hosts fill up.  " ADVICE,
-                    view_name (cluster, host)));
+    lists_add_text (hints,
+                    "%s is nearly empty, while other hosts fill up.  " ADVICE,
+                    view_name (cluster, host));
   if (name != NULL)
-    json_array_append_new (
-      hints,
-      json_sprintf ("%s has read %s%s from other hosts for more than a day.  "
+    lists_add_text (hints,
+                    "%s has read %s%s from other hosts for more than a day.  "
                     "A local copy is faster.  " ADVICE,
                     view_name (cluster, host), name,
-                    remote > 1 ? files_text (" and %zu more", remote - 1)
-                               : ""));
+                    remote > 1 ? files_text (" and %zu more", remote - 1) : "");
 }
 
-json_t *
+struct strings
 hints_list (const struct cluster *cluster)
 {
   CLEANUP_VIEW struct cluster own = view_borrow (cluster);
   struct place_view *view = view_build (&own);
-  json_t *hints = json_array ();
+  struct strings hints = {};
   unsigned empty;
 
   if (queue_is_active (&own.record) || !rebalance_has_all_hosts (view) ||
@@ -115,7 +120,7 @@ hints_list (const struct cluster *cluster)
   struct rebalance_plan plan = rebalance_plan (view);
 
   for (int i = 0; i < view->host_count; i++)
-    add_hints (&own, &plan, i, (empty >> i & 1) != 0, hints);
+    add_hints (&own, &plan, i, (empty >> i & 1) != 0, &hints);
   free (plan.moves);
   return hints;
 }

@@ -207,7 +207,7 @@ host_change_answer (struct request_advance *answer)
 
   /* The other hosts move their volumes only if this one reports. */
   if (view.part != PHASE_PART_NONE && !view.is_locked)
-    sync_host_typed (&cluster);
+    sync_host (&cluster);
   bool has_fetched = host_change_continue (&cluster, &unused);
 
   /* The timer may do the same steps meanwhile. */
@@ -247,10 +247,12 @@ await_service (void)
   vector_foreach (entry, record.volumes) {
     uint64_t now_ms = clock_ms ();
 
-    if (now_ms < until_ms)
-      json_decref (AWAIT (.volume = entry->name, .is_on_any_host = true,
-                          .is_over = await_current,
-                          .limit_ms = until_ms - now_ms));
+    if (now_ms >= until_ms)
+      break;
+    AUTO (node_status, last) = AWAIT_typed (.volume = entry->name,
+                                            .is_on_any_host = true,
+                                            .is_over = await_current,
+                                            .limit_ms = until_ms - now_ms);
   }
 }
 

@@ -9,33 +9,34 @@
 /* The progress is from reports, which can be half a minute old. */
 enum { STUCK_MS = 60000 };
 
-static json_t *
+static struct view_job
 new_job (const struct cluster *cluster, const struct cluster_entry *entry,
          const char *kind, const char *from, const char *to)
 {
-  return json_pack ("{s:s, s:s, s:s, s:s}", "volume", entry->name, "kind", kind,
-                    "from", cluster_host_name (cluster, from), "to",
-                    cluster_host_name (cluster, to));
+  return (struct view_job){
+    .volume = lists_copy_text (entry->name),
+    .kind = lists_copy_text (kind),
+    .from = lists_copy_text (cluster_host_name (cluster, from)),
+    .to = lists_copy_text (cluster_host_name (cluster, to))
+  };
 }
 
 /* The record names the next host of the volume KEY, which has no node yet. */
-static json_t *
+static struct view_job
 describe_next (const struct cluster *cluster, const char *key)
 {
   const struct cluster_entry *entry = cluster_entry (cluster, key);
   struct cluster_next next = entry->next;
-  uint64_t done = number_at (
-    cluster_report_of (cluster, next.to).arrived,
-    files_text ("%s-%" PRIu64 "." COPY_NEW, key, next.serial));
-  uint64_t total = listed_volume (view_copy (cluster, key, next.owner))
-                     .used_bytes;
+  uint64_t done = reported_arrival (cluster_report_of (cluster, next.to), key,
+                                    next.serial);
+  uint64_t total = view_copy (cluster, key, next.owner)->facts.used_bytes;
   bool is_move = strcmp (next.from, next.owner) == 0;
-  json_t *job = new_job (cluster, entry, is_move ? "move" : "rebuild",
-                         next.owner, next.to);
+  struct view_job job = new_job (cluster, entry, is_move ? "move" : "rebuild",
+                                 next.owner, next.to);
 
   if (is_move) {
-    set_number (job, "done_bytes", done < total ? done : total);
-    set_number (job, "total_bytes", total);
+    job.done_bytes = done < total ? done : total;
+    job.total_bytes = total;
   }
   return job;
 }
@@ -58,10 +59,9 @@ is_filling (const struct cluster *cluster, const char *key, const char *source)
 
   if (entry->is_filling || end == 0)
     return entry->is_filling;
-  return (cluster_report_of (cluster, source).revision < end &&
-          source[0] != '\0' &&
-          !typed_copy (view_copy (cluster, key, source)).is_in_sync) ||
-    (cluster_report_of (cluster, cluster->me).revision < end &&
+  return (cluster_report_of (cluster, source)->revision < end &&
+          source[0] != '\0' && !view_copy (cluster, key, source)->is_in_sync) ||
+    (cluster_report_of (cluster, cluster->me)->revision < end &&
      lags_behind (entry));
 }
 
@@ -84,14 +84,14 @@ find_other (const struct cluster_entry *entry, const char *host)
   return "";
 }
 
-/* Returns the job that fills a new copy of the volume KEY, or NULL. */
-static json_t *
+/* Returns the job that fills a new copy of the volume KEY, or none. */
+static struct view_job
 describe_filling (const struct cluster *cluster, const char *key,
                   const char *source)
 {
   const struct cluster_entry *entry = cluster_entry (cluster, key);
 
-  const json_t *copy = view_copy (cluster, key, source);
+  const struct reported_copy *copy = view_copy (cluster, key, source);
 
   if (entry->moved.exists && entry->moved.serial == entry->serial)
     return new_job (cluster, entry, "move", entry->moved.from,
@@ -101,71 +101,69 @@ describe_filling (const struct cluster *cluster, const char *key,
 
     return new_job (cluster, entry, "create", from, find_other (entry, from));
   }
-  struct node_state node = node_state_of (copy);
+  struct node_state node = reported_state (copy);
   const char *to = node.is_in_charge ? find_other (entry, source)
                                      : find_newest (entry);
 
   /* The nodes may not have connected yet, or not have reported again. */
-  return listed_volume (copy).resync != NULL ||
+  return copy->resync.exists ||
       (entry->has_id && node.state != STATE_PRIMARY &&
        node.state != STATE_BACKUP)
     ? new_job (cluster, entry, "rebuild", find_other (entry, to), to)
-    : NULL;
+    : (struct view_job){};
 }
 
-/* Returns NULL unless a node of the volume KEY sends data to the other one, or
+/* Returns no job unless a node of the volume KEY sends data to the other one, or
  * is about to fill a new copy.
  */
-static json_t *
+static struct view_job
 describe_resync (const struct cluster *cluster, const char *key)
 {
   const struct cluster_entry *entry = cluster_entry (cluster, key);
   const char *source = report_best_host (cluster, key);
-  const json_t *resync = listed_volume (view_copy (cluster, key, source))
-                           .resync;
-  json_t *job = NULL;
+  const struct node_resync *resync = &view_copy (cluster, key, source)->resync;
+  struct view_job job = {};
 
   if (entry->hosts.count == CONF_NODES && is_filling (cluster, key, source))
     job = describe_filling (cluster, key, source);
-  else if (resync != NULL)
+  else if (resync->exists)
     job = new_job (cluster, entry, "resync", source,
                    find_other (entry, source));
-  if (job != NULL && resync != NULL && !typed_resync (resync).waits) {
-    set_number (job, "bytes_per_second",
-                typed_resync (resync).bytes_per_second);
-    set_number (job, "done_bytes", typed_resync (resync).done_bytes);
-    set_number (job, "total_bytes", typed_resync (resync).total_bytes);
+  if (resync->exists && !resync->waits) {
+    job.bytes_per_second = resync->bytes_per_second;
+    job.done_bytes = resync->done_bytes;
+    job.total_bytes = resync->total_bytes;
   }
   return job;
 }
 
-json_t *
+struct view_jobs
 job_list_build (const struct cluster *cluster)
 {
-  json_t *jobs = json_array ();
+  struct view_jobs jobs = {};
 
-  vector_foreach (entry, cluster->record.volumes)
-    json_array_append_new (jobs,
-                           entry->next.exists
-                             ? describe_next (cluster, entry->key)
-                             : describe_resync (cluster, entry->key));
+  vector_foreach (entry, cluster->record.volumes) {
+    struct view_job job = entry->next.exists
+      ? describe_next (cluster, entry->key)
+      : describe_resync (cluster, entry->key);
+
+    if (job.kind != NULL)
+      vector_add (&jobs, job);
+  }
   return jobs;
 }
 
 void
-job_list_mark_stuck (json_t *view, const json_t *before, uint64_t now_ms)
+job_list_mark_stuck (struct saved_view *view, const struct saved_view *before,
+                     uint64_t now_ms)
 {
-  json_t *marks = child_at (view, "progress", json_object ());
+  vector_foreach (job, view->jobs) {
+    const char *mark = files_text ("%s %s %s %" PRIu64, job->volume, job->kind,
+                                   job->to, job->done_bytes);
+    const struct count *last = vector_find (before->progress, key, mark);
+    uint64_t since_ms = last != NULL ? last->value : now_ms;
 
-  list_foreach (job, cluster_view_of (view).jobs) {
-    const char *mark = files_text ("%s %s %s %" PRIu64, text_at (job, "volume"),
-                                   text_at (job, "kind"), text_at (job, "to"),
-                                   number_at (job, "done_bytes"));
-    const json_t *last = json_object_get (before, "progress");
-    uint64_t since_ms = has_key (last, mark) ? number_at (last, mark) : now_ms;
-
-    set_number (marks, mark, since_ms);
-    if (now_ms - since_ms >= STUCK_MS)
-      json_object_set_new (job, "stuck", json_true ());
+    lists_count (&view->progress, mark, since_ms);
+    job->is_stuck = now_ms - since_ms >= STUCK_MS;
   }
 }

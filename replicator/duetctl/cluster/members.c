@@ -165,10 +165,10 @@ describe_host (const struct members *members, int host)
 
   return (struct etcd_host){
     .is_up = node != NULL &&
-      (members->is_commanded || has_key (cluster->reports, id)),
+      (members->is_commanded || cluster_has_report (cluster, id)),
     .is_leaving = cluster_host (cluster, id)->is_leaving,
-    .is_held = maintenance_has_host_typed (&cluster->record.maintenance,
-                                           cluster_host_name (cluster, id)),
+    .is_held = maintenance_has_host (&cluster->record.maintenance,
+                                     cluster_host_name (cluster, id)),
     .has_failed = clock_ms () < lists_get_count (members->state.failed, id),
     .is_listed = listed != NULL,
   };

@@ -25,24 +25,12 @@ begins_with (const char *text, const char *start)
   return strncmp (text, start, strlen (start)) == 0;
 }
 
-static const json_t *
-unreadable_ranges (const json_t *status)
-{
-  return node_details_of (status).unreadable_ranges;
-}
-
-static bool
-is_kept (const json_t *snapshot)
-{
-  return strcmp (listed_snapshot (snapshot).state, "kept") == 0;
-}
-
 /* Does the node that lists SNAPSHOT still have it? */
 static bool
-is_intact (const json_t *snapshot)
+is_intact (const struct snapshot_item *snapshot)
 {
-  return listed_snapshot (snapshot).is_here &&
-    strcmp (listed_snapshot (snapshot).state, "lost") != 0;
+  return snapshot != NULL && snapshot->is_here &&
+    strcmp (snapshot->state, "lost") != 0;
 }
 
 /* A switchover adds one generation.  A loss of the link adds two, if a node has
@@ -51,22 +39,22 @@ is_intact (const json_t *snapshot)
 static bool
 has_stayed_in_sync (const struct move_state *state)
 {
-  uint64_t epoch = node_state_of (state->leaving).epoch;
+  uint64_t epoch = state->leaving->state.epoch;
 
-  return node_state_of (state->leaving).is_in_sync &&
+  return state->leaving->state.is_in_sync &&
     (state->epoch == 0 || epoch == state->epoch || epoch == state->epoch + 1);
 }
 
 static const char *
 why_no_source (const struct move_state *state)
 {
-  const json_t *tracking = listed_find_snapshot (state->snapshots,
-                                                 state->snapshot);
+  const struct snapshot_item *tracking = vector_find (state->snapshots.items,
+                                                      name, state->snapshot);
 
-  if (json_array_size (unreadable_ranges (state->leaving)) > 0)
+  if (state->leaving->unreadable.ranges.count > 0)
     return "it has blocks that cannot be read";
   if (state->snapshot[0] == '\0')
-    return move_check_rounds (state->snapshots) == 0
+    return move_check_rounds (state->snapshots.items) == 0
       ? "the volume has too many snapshots to track the changes with another"
       : NULL;
   if (!is_intact (tracking))
@@ -78,7 +66,7 @@ why_no_source (const struct move_state *state)
 enum move_verdict
 move_check_source (const struct move_state *state, const char **why)
 {
-  if (!has_stayed_in_sync (state) || state->snapshots == NULL) {
+  if (!has_stayed_in_sync (state) || !state->snapshots.exists) {
     *why = "its nodes have not stayed in sync";
     return MOVE_RESTART;
   }
@@ -87,18 +75,18 @@ move_check_source (const struct move_state *state, const char **why)
 }
 
 bool
-move_check_has_content (const json_t *snapshots)
+move_check_has_content (struct snapshot_items snapshots)
 {
-  list_foreach (one, snapshots)
-    if (is_kept (one))
+  vector_foreach (one, snapshots)
+    if (strcmp (one->state, "kept") == 0)
       return true;
   return false;
 }
 
 unsigned
-move_check_rounds (const json_t *snapshots)
+move_check_rounds (struct snapshot_items snapshots)
 {
-  uint64_t taken = json_array_size (snapshots) + SPARE_SNAPSHOTS;
+  uint64_t taken = snapshots.count + SPARE_SNAPSHOTS;
 
   return taken < WIRE_SNAPSHOTS_MAX
     ? (unsigned) MIN (WIRE_SNAPSHOTS_MAX - taken, ROUNDS)
@@ -107,11 +95,11 @@ move_check_rounds (const json_t *snapshots)
 
 /* An overruled state belongs to one node, and is never sent to its peer. */
 const char *
-move_check_missing (const json_t *snapshots, bool also_temporary)
+move_check_missing (struct snapshot_items snapshots, bool also_temporary)
 {
-  list_foreach (one, snapshots) {
-    const char *name = listed_snapshot (one).name;
-    const char *at_peer = listed_snapshot (one).peer_state;
+  vector_foreach (one, snapshots) {
+    const char *name = one->name;
+    const char *at_peer = one->peer_state;
 
     if (is_intact (one) &&
         (at_peer[0] == '\0' || strcmp (at_peer, "lost") == 0) &&
@@ -125,11 +113,12 @@ move_check_missing (const json_t *snapshots, bool also_temporary)
 bool
 move_check_keeper_is_damaged (const struct move_state *state)
 {
-  list_foreach (range, unreadable_ranges (state->keeper)) {
+  vector_foreach (range, state->keeper->unreadable.ranges) {
     bool is_common = false;
 
-    list_foreach (other, unreadable_ranges (state->leaving))
-      is_common |= json_equal (range, other);
+    vector_foreach (other, state->leaving->unreadable.ranges)
+      is_common |= range->offset == other->offset &&
+        range->length == other->length;
     if (!is_common)
       return true;
   }

@@ -5,7 +5,6 @@
  * node is asked once after a boot.
  */
 #include "cluster.h"
-#include "health/listed.h"
 
 /* The keys of the volumes whose nodes have been asked. */
 #define CHECKED_FILE "/run/duet-move-snapshots.json"
@@ -25,38 +24,40 @@ mark_incomplete (struct cluster *cluster, void *key)
 static bool
 check_node (struct cluster *cluster, const char *key, const char *name)
 {
+  AUTO (snapshot_list, list) = {};
+
   complain_silence (true);
-  json_auto_t *list = ask_volume (name,
-                                  json_pack ("{s:s}", "command", "snapshots"));
+  bool answers = ask_volume_typed (name, REQUEST ("snapshots"),
+                                   AS (snapshot_list, &list));
 
   complain_silence (false);
-  list_foreach (one, listed_snapshots (list))
-    if (strncmp (listed_snapshot (one).name, MOVE_SNAPSHOT,
-                 strlen (MOVE_SNAPSHOT)) == 0)
+  vector_foreach (one, list.items)
+    if (strncmp (one->name, MOVE_SNAPSHOT, strlen (MOVE_SNAPSHOT)) == 0)
       return cluster_update (cluster, mark_incomplete, files_text ("%s", key));
-  return list != NULL;
+  return answers;
 }
 
 void
 move_snapshots_check (struct cluster *cluster)
 {
-  json_auto_t *before = files_load (CHECKED_FILE), *checked = json_object ();
+  AUTO (flags, before) = {};
+  AUTO (flags, checked) = {};
   AUTO (cluster_record, record) = {};
 
+  files_load_typed (CHECKED_FILE, AS (flags, &before));
   cluster_record_set (&record, &cluster->record);
 
   vector_foreach (entry, record.volumes) {
     /* A node that is not in sync may hang, and would hold back the timer. */
-    bool is_due = typed_copy (view_copy (cluster, entry->key, cluster->me))
-                    .is_in_sync &&
+    bool is_due = view_copy (cluster, entry->key, cluster->me)->is_in_sync &&
       !entry->is_filling && !record.is_frozen;
 
-    if (has_key (before, entry->key) ||
+    if (flags_is_set (before, entry->key) ||
         (is_due && check_node (cluster, entry->key, entry->name)))
-      json_object_set_new (checked, entry->key, json_true ());
+      flags_put (&checked, entry->key, true);
     if (!cluster->record.exists)
       return;
   }
-  if (!json_equal (before, checked))
-    files_save (CHECKED_FILE, checked);
+  if (!schema_equal (AS (flags, &before), AS (flags, &checked)))
+    files_save_typed (CHECKED_FILE, AS (flags, &checked));
 }

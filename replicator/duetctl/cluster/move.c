@@ -69,13 +69,14 @@ is_still_wanted (void *opaque)
   return check_wanted (move, &record);
 }
 
-/* Both nodes restart, and only a proxy connects again by itself.  STATUS is
- * that of the node on HOST.
+/* Both nodes restart, and only a proxy connects again by itself.  NODE is
+ * the one on HOST.
  */
 static bool
-check_direct_clients (struct move *move, const json_t *status, const char *host)
+check_direct_clients (struct move *move, const struct node_state *node,
+                      const char *host)
 {
-  if (move->has_warned || node_state_of (status).direct_connections == 0)
+  if (move->has_warned || node->direct_connections == 0)
     return true;
   if (move->guard != NULL)
     return fail_with (false,
@@ -92,11 +93,11 @@ check_direct_clients (struct move *move, const json_t *status, const char *host)
 static bool
 check_both_nodes (struct move *move)
 {
-  json_auto_t *own = ask_status_quietly (move->control);
-  json_auto_t *other = ask_status_quietly (move->other_control);
+  AUTO (node_status, own) = ask_status_quietly_typed (move->control);
+  AUTO (node_status, other) = ask_status_quietly_typed (move->other_control);
 
-  return check_direct_clients (move, other, move->keeper->name) &&
-    check_direct_clients (move, own,
+  return check_direct_clients (move, &other.state, move->keeper->name) &&
+    check_direct_clients (move, &own.state,
                           cluster_host_name (move->cluster, move->cluster->me));
 }
 
@@ -119,13 +120,13 @@ check_second_copy (const struct move *move, const struct place_volume *volume)
 static bool
 warn_of_rebuild (struct move *move)
 {
-  json_auto_t *status = volume_ask_status (move->name, NULL);
+  AUTO (node_status, status) = volume_ask_status_typed (move->name, NULL);
 
-  if (node_state_of (status).is_paused)
+  if (status.state.is_paused)
     printf ("%s: WARNING: it is paused.  The move gives up the older data on "
             "%s, and ends the pause\n",
             move->name, view_name (move->cluster, move->change.from));
-  return check_direct_clients (move, status, move->keeper->name);
+  return check_direct_clients (move, &status.state, move->keeper->name);
 }
 
 /* --------------------------------------------- on the host that is emptied */
@@ -148,15 +149,15 @@ check_source (void *opaque)
 
   if (!is_still_wanted (move))
     return false;
-  json_auto_t *own = ask_status_quietly (move->control);
-  json_auto_t *snapshots = ask_snapshots_quietly (move->control);
-  const struct move_state state = { .leaving = own,
+  AUTO (node_status, own) = ask_status_quietly_typed (move->control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (move->control);
+  const struct move_state state = { .leaving = &own,
                                     .snapshots = snapshots,
                                     .epoch = move->epoch,
                                     .snapshot = move->snapshot };
 
   move->verdict = move_check_source (&state, &move->why);
-  move->epoch = node_state_of (own).epoch;
+  move->epoch = own.state.epoch;
   return move->verdict == MOVE_CONTINUE;
 }
 
@@ -237,12 +238,12 @@ await_rollback (struct move *move)
 {
   for (uint64_t until_ms = clock_ms () + SWITCH_MS; check_source (move);
        run_sleep_ms (RETRY_MS)) {
-    json_auto_t *own = ask_status_quietly (move->control);
-    json_auto_t *other = ask_status_quietly (move->other_control);
+    AUTO (node_status, own) = ask_status_quietly_typed (move->control);
+    AUTO (node_status, other) = ask_status_quietly_typed (move->other_control);
 
-    if (node_state_of (own).connections + node_state_of (other).connections > 0)
+    if (own.state.connections + other.state.connections > 0)
       until_ms = clock_ms () + SWITCH_MS;
-    if (!node_state_of (own).is_rolling_back || clock_ms () >= until_ms)
+    if (!own.state.is_rolling_back || clock_ms () >= until_ms)
       return true;
   }
   return false;
@@ -251,11 +252,11 @@ await_rollback (struct move *move)
 static bool
 fill (struct move *move)
 {
-  json_auto_t *snapshots = ask_snapshots_quietly (move->control);
-  unsigned rounds = move_check_rounds (snapshots);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (move->control);
+  unsigned rounds = move_check_rounds (snapshots.items);
   uint64_t left = UINT64_MAX;
 
-  move->releases = !move_check_has_content (snapshots);
+  move->releases = !move_check_has_content (snapshots.items);
   for (unsigned round = 0; round == 0 || (round < rounds && left > LAST_BYTES);
        round++) {
     if (!send_round (move, round) || !await_rollback (move))
@@ -282,11 +283,11 @@ ask_until_accepted (const struct move *move, bool pauses)
   uint64_t until_ms = clock_ms () + SWITCH_MS;
 
   for (int tries = 0; tries < ATTEMPTS || clock_ms () < until_ms; tries++) {
-    json_auto_t *answer = pauses
-      ? ask_quietly (move->control, json_pack ("{s:s}", "command", "pause"))
-      : switchover_ask (move->control, "peer", false);
+    struct node_result result = pauses
+      ? ask_quietly_typed (move->control, REQUEST ("pause"), NO_STRUCT)
+      : switchover_ask_typed (move->control, "peer", false, NULL);
 
-    if (answer != NULL && node_details_result (answer).error == NULL)
+    if (result.exists && !result.is_refused)
       return true;
     run_sleep_ms (POLL_MS);
   }
@@ -305,18 +306,19 @@ serves_alone (const struct node_state *node)
 static bool
 pause_link (struct move *move)
 {
-  json_auto_t *own = ask_status_quietly (move->control);
+  AUTO (node_status, own) = ask_status_quietly_typed (move->control);
 
-  if (!node_state_of (own).is_in_sync)
+  if (!own.state.is_in_sync)
     return fail_with (false, "%s is no longer in sync: %s.", move->name,
-                      format_get_text (own, "reason"));
+                      format_or_dash (own.reason_text));
   ask_until_accepted (move, false);
-  json_auto_t *before = ask_status_quietly (move->other_control);
+  AUTO (node_status, before) = ask_status_quietly_typed (move->other_control);
 
-  if (node_state_of (before).is_in_charge && ask_until_accepted (move, true)) {
-    json_auto_t *after = AWAIT (.control = move->other_control,
-                                .is_over = serves_alone, .limit_ms = SWITCH_MS);
-    struct node_state keeper = node_state_of (after);
+  if (before.state.is_in_charge && ask_until_accepted (move, true)) {
+    AUTO (node_status, after) = AWAIT_typed (.control = move->other_control,
+                                             .is_over = serves_alone,
+                                             .limit_ms = SWITCH_MS);
+    struct node_state keeper = after.state;
 
     move->change.paused = keeper.generation;
     if (serves_alone (&keeper))
@@ -411,11 +413,11 @@ send_copy (struct move *move)
 static bool
 check_keeper (const struct move *move)
 {
-  json_auto_t *own = ask_status_quietly (move->control);
-  json_auto_t *other = ask_status_quietly (move->other_control);
-  json_auto_t *snapshots = ask_snapshots_quietly (move->control);
-  const struct move_state state = { .leaving = own, .keeper = other };
-  const char *missing = move_check_missing (snapshots, false);
+  AUTO (node_status, own) = ask_status_quietly_typed (move->control);
+  AUTO (node_status, other) = ask_status_quietly_typed (move->other_control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (move->control);
+  const struct move_state state = { .leaving = &own, .keeper = &other };
+  const char *missing = move_check_missing (snapshots.items, false);
   enum gate_answer answer = GATE_ASK (
     GATE_MOVE, GATE_CURRENT, GATE_CURRENT, .has_own_snapshots = missing != NULL,
     .has_own_blocks = move_check_keeper_is_damaged (&state));
@@ -450,16 +452,16 @@ rebuild_from_keeper (struct move *move)
 static void
 delete_snapshots (const struct move *move, const char *control)
 {
-  json_auto_t *snapshots = control != NULL ? ask_snapshots_quietly (control)
-                                           : NULL;
+  if (control == NULL)
+    return;
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (control);
   char start[CONF_HOST];
 
   snprintf (start, sizeof start, MOVE_SNAPSHOT "%" PRIu64 "-",
             move->change.serial);
-  list_foreach (one, snapshots)
-    if (strncmp (listed_snapshot (one).name, start, strlen (start)) == 0)
-      ask_quietly_typed (control,
-                         snapshot_request ("delete", listed_snapshot (one).id),
+  vector_foreach (one, snapshots.items)
+    if (strncmp (one->name, start, strlen (start)) == 0)
+      ask_quietly_typed (control, snapshot_request ("delete", one->id),
                          NO_STRUCT);
 }
 
@@ -518,9 +520,11 @@ prepare_next (struct move *move, int attempt)
             cluster_host_name (move->cluster, move->cluster->me), move->why);
   else
     printf ("%s: the move begins again, because %s\n", move->name, move->why);
-  json_decref (AWAIT (.volume = move->name, .is_over = await_in_sync,
-                      .limit_ms = SWITCH_MS,
-                      .has_progress = await_resync_runs));
+  AUTO (node_status, last) = AWAIT_typed (.volume = move->name,
+                                          .is_over = await_in_sync,
+                                          .limit_ms = SWITCH_MS,
+                                          .has_progress = await_resync_runs);
+
   return true;
 }
 
@@ -528,13 +532,13 @@ prepare_next (struct move *move, int attempt)
 
 /* A keeper whose pool is full may never get the snapshots that it lacks. */
 static bool
-has_sent_all (const char *control, const json_t *status)
+has_sent_all (const char *control, const struct node_state *node)
 {
-  if (!node_state_of (status).is_in_sync)
+  if (!node->is_in_sync)
     return false;
-  json_auto_t *snapshots = ask_snapshots_quietly (control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (control);
 
-  return snapshots != NULL && move_check_missing (snapshots, true) == NULL;
+  return snapshots.exists && move_check_missing (snapshots.items, true) == NULL;
 }
 
 /* Waits for as long as the nodes are connected. */
@@ -547,16 +551,15 @@ await_new_copy (struct move *move)
   CLEANUP_FREE char *control = find_node_on (move->name, conf, move->keeper);
 
   while (control != NULL && clock_ms () < until_ms) {
-    json_auto_t *status = ask_status_quietly (control);
+    AUTO (node_status, status) = ask_status_quietly_typed (control);
 
-    if (has_sent_all (control, status)) {
+    if (has_sent_all (control, &status.state)) {
       terminal_clear_line ();
       return true;
     }
-    if (node_state_of (status).is_connected &&
-        !node_state_of (status).lacks_etcd)
+    if (status.state.is_connected && !status.state.lacks_etcd)
       until_ms = clock_ms () + CONNECT_MS;
-    progress_show_waiting (&progress, status);
+    progress_show_waiting_typed (&progress, &status);
     run_sleep_ms (POLL_MS);
   }
   return fail_with (false,
@@ -573,12 +576,12 @@ choose_hosts (struct move *move, const struct place_volume *volume,
 {
   const struct cluster *cluster = move->cluster;
   struct replacement *change = &move->change;
-  const json_t *second = view_copy (cluster, change->key,
-                                    view_host (cluster, volume->hosts[1]));
+  const struct reported_copy *second = view_copy (
+    cluster, change->key, view_host (cluster, volume->hosts[1]));
 
   change->from = from != NULL
     ? view_find_host (cluster, from)
-    : volume->hosts[!node_state_of (second).is_in_charge];
+    : volume->hosts[!reported_state (second).is_in_charge];
   change->to = to != NULL ? view_find_host (cluster, to)
     : from == NULL        ? view_index (cluster, cluster->me)
                           : NO_HOST;

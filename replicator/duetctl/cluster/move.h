@@ -19,8 +19,8 @@ enum move_verdict {
 
 /* What the nodes report while the leaving copy is sent. */
 struct move_state {
-  const json_t *leaving, *keeper; /* statuses; NULL: no answer */
-  const json_t *snapshots;        /* as the leaving node lists them */
+  const struct node_status *leaving, *keeper;
+  struct snapshot_list snapshots; /* as the leaving node lists them */
   uint64_t epoch;       /* at the previous check; 0: this is the first */
   const char *snapshot; /* tracks the changes; "": none yet */
 };
@@ -29,13 +29,14 @@ struct move_state {
 enum move_verdict move_check_source (const struct move_state *state,
                                      const char **why);
 /* Does one of these snapshots keep its content? */
-bool move_check_has_content (const json_t *snapshots);
+bool move_check_has_content (struct snapshot_items snapshots);
 /* Returns how many snapshots a move may add to these. */
-unsigned move_check_rounds (const json_t *snapshots);
+unsigned move_check_rounds (struct snapshot_items snapshots);
 /* Returns the name of a snapshot that the node with this list has, and its peer
  * lacks, or NULL.
  */
-const char *move_check_missing (const json_t *snapshots, bool also_temporary);
+const char *move_check_missing (struct snapshot_items snapshots,
+                                bool also_temporary);
 /* Does only the keeper fail to read some blocks? */
 bool move_check_keeper_is_damaged (const struct move_state *state);
 

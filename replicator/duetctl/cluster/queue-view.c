@@ -81,6 +81,34 @@ queue_view_explain (const struct cluster *cluster,
 
 /* ----------------------------------------------------------------- progress */
 
+#define ALWAYS .always = true
+
+#define SELF queue_row
+static SCHEMA_STRUCT (
+  queue_row, OBJECT, FIELD (volume, "volume", ALWAYS),
+  FIELD (from, "from", ALWAYS), FIELD (to, "to", ALWAYS),
+  FIELD (reason, "reason", ALWAYS), FIELD (done_bytes, "done_bytes", ALWAYS),
+  FIELD (total_bytes, "total_bytes", ALWAYS), FIELD (runs, "running", ALWAYS),
+  FIELD (waits, "waits", .keeps_null = true, .or_null = true),
+  FIELD (error, "error", .or_null = true));
+#undef SELF
+
+static SCHEMA_VECTOR (queue_rows, LIST, queue_row);
+
+#define SELF queue_status
+SCHEMA_STRUCT (queue_status, OBJECT, FIELD_EXISTS (exists),
+               FIELD (state, "state"), FIELD (done_moves, "done_moves", ALWAYS),
+               FIELD (skipped_moves, "skipped_moves", ALWAYS),
+               FIELD (total_moves, "total_moves", ALWAYS),
+               FIELD (done_bytes, "done_bytes", ALWAYS),
+               FIELD (total_bytes, "total_bytes", ALWAYS),
+               FIELD (seconds_left, "seconds_left", KNOWN_IF (has_estimate),
+                      .or_null = true),
+               FIELD_OF (queue_rows, moves, "moves", ALWAYS),
+               FIELD_OF (failed_moves, failed, "failed", ALWAYS),
+               FIELD (text, "text"));
+#undef SELF
+
 struct totals {
   uint64_t done_bytes, left_bytes, running;
   uint64_t timed_bytes, timed_ms;
@@ -93,22 +121,20 @@ count_sent_bytes (const struct cluster *cluster, const struct queued_move *move)
 
   if (entry_has_host (entry, move->to))
     return move->bytes;
-  return MIN (
-    queue_record_arrived_bytes (json_object_get (cluster->reports, move->to),
+  return MIN (reported_arrival (cluster_report_of (cluster, move->to),
                                 move->key, entry->next.serial),
-    move->bytes);
+              move->bytes);
 }
 
-static json_t *
+static struct queue_row
 describe_move (const struct cluster *cluster, const struct queue_move *move,
                const struct queued_move *stored, struct totals *totals)
 {
-  CLEANUP_FREE char *why = queue_view_explain (cluster, move, stored);
+
   bool runs = move->verdict == QUEUE_RUNS;
   uint64_t sent = runs ? count_sent_bytes (cluster, stored) : 0;
   /* Both times are from the clock of the host that runs the move. */
-  uint64_t now_s =
-    typed_report (json_object_get (cluster->reports, stored->from)).time_s;
+  uint64_t now_s = cluster_report_of (cluster, stored->from)->time_s;
 
   totals->done_bytes += sent;
   totals->left_bytes += stored->bytes - sent;
@@ -117,14 +143,17 @@ describe_move (const struct cluster *cluster, const struct queue_move *move,
     totals->timed_bytes += sent;
     totals->timed_ms += (now_s - stored->began_s) * 1000;
   }
-  return json_pack (
-    "{s:s, s:s, s:s, s:s, s:o, s:o, s:b, s:s?, s:o}", "volume",
-    cluster_entry (cluster, stored->key)->name, "from",
-    cluster_host_name (cluster, stored->from), "to",
-    cluster_host_name (cluster, stored->to), "reason",
-    cluster_record_reason_word (move->reason), "done_bytes", number_json (sent),
-    "total_bytes", number_json (stored->bytes), "running", runs, "waits",
-    runs ? NULL : why, "error", text_or_null_json (stored->error));
+  return (struct queue_row){
+    .volume = lists_copy_text (cluster_entry (cluster, stored->key)->name),
+    .from = lists_copy_text (cluster_host_name (cluster, stored->from)),
+    .to = lists_copy_text (cluster_host_name (cluster, stored->to)),
+    .reason = lists_copy_text (cluster_record_reason_word (move->reason)),
+    .done_bytes = sent,
+    .total_bytes = stored->bytes,
+    .runs = runs,
+    .waits = runs ? NULL : queue_view_explain (cluster, move, stored),
+    .error = lists_copy_text (stored->error),
+  };
 }
 
 static const char *
@@ -140,76 +169,69 @@ name_state (const struct cluster_queue *stored, const struct queue *queue)
   return "waiting";
 }
 
-/* The moves so far give the rate.  Returns null if there is none. */
-static json_t *
-estimate_seconds (const struct totals *totals)
+/* The moves so far give the rate, if there are any. */
+static void
+estimate_seconds (struct queue_status *status, const struct totals *totals)
 {
-  if (totals->timed_bytes == 0 || totals->left_bytes == 0)
-    return json_null ();
-  return number_json (
-    (uint64_t) ((double) totals->left_bytes / (double) totals->timed_bytes *
-                (double) totals->timed_ms / 1000) /
-    MAX (totals->running, 1));
+  status->has_estimate = totals->timed_bytes > 0 && totals->left_bytes > 0;
+  if (status->has_estimate)
+    status->seconds_left = (uint64_t) ((double) totals->left_bytes /
+                                       (double) totals->timed_bytes *
+                                       (double) totals->timed_ms / 1000) /
+      MAX (totals->running, 1);
 }
 
-/* Returns the line that the status, "duetctl health" and the page show. */
-static json_t *
-summarize (const json_t *queue)
+static char *
+summarize (const struct queue_status *status)
 {
-  const json_t *left = json_object_get (queue, "seconds_left");
-  size_t failed = json_array_size (json_object_get (queue, "failed"));
-  CLEANUP_FREE char *text = format_text (
-    "%s, %" PRIu64 " of %" PRIu64 " moves are done, %s of %s",
-    text_at (queue, "state"), number_at (queue, "done_moves"),
-    number_at (queue, "total_moves"), SIZE_AT (queue, "done_bytes"),
-    SIZE_AT (queue, "total_bytes"));
+  char *text = format_text (
+    "%s, %" PRIu64 " of %" PRIu64 " moves are done, %s of %s", status->state,
+    status->done_moves, status->total_moves, SIZE_OF (status->done_bytes),
+    SIZE_OF (status->total_bytes));
 
-  if (json_is_integer (left))
-    format_append (&text, ", about %s left",
-                   format_clock ((uint64_t) json_integer_value (left),
-                                 (char[SIZE_TEXT]){ "" }));
-  if (number_at (queue, "skipped_moves") > 0)
-    format_append (&text, "; %" PRIu64 " skipped",
-                   number_at (queue, "skipped_moves"));
-  if (failed > 0)
-    format_append (&text, "; %zu given up", failed);
-  if (text_is (queue, "state", "waiting"))
+  if (status->has_estimate)
     format_append (
-      &text, "; %s waits, because %s",
-      text_at (json_array_get (json_object_get (queue, "moves"), 0), "volume"),
-      text_at (json_array_get (json_object_get (queue, "moves"), 0), "waits"));
-  return json_string (text);
+      &text, ", about %s left",
+      format_clock (status->seconds_left, (char[SIZE_TEXT]){ "" }));
+  if (status->skipped_moves > 0)
+    format_append (&text, "; %" PRIu64 " skipped", status->skipped_moves);
+  if (status->failed.count > 0)
+    format_append (&text, "; %zu given up", status->failed.count);
+  if (strcmp (status->state, "waiting") == 0)
+    format_append (&text, "; %s waits, because %s", status->moves.at[0].volume,
+                   status->moves.at[0].waits);
+  return text;
 }
 
-json_t *
+struct queue_status
 queue_view_describe (const struct cluster *cluster)
 {
   struct cluster_queue stored = cluster->record.queue;
 
   if (stored.id == 0)
-    return NULL;
+    return (struct queue_status){};
   CLEANUP_VIEW struct cluster own = view_borrow (cluster);
   CLEANUP_QUEUE struct queue queue = queue_view_judge (&own);
   struct totals totals = { .done_bytes = stored.done_bytes,
                            .timed_bytes = stored.timed_bytes,
                            .timed_ms = stored.timed_ms };
-  json_t *moves = json_array ();
+  struct queue_status status = {
+    .exists = true,
+    .state = lists_copy_text (name_state (&stored, &queue)),
+    .done_moves = stored.done,
+    .skipped_moves = stored.skipped,
+    .total_moves = stored.done + stored.skipped + queue.count +
+      stored.failed.count,
+  };
 
   for (size_t i = 0; i < queue.count; i++)
-    json_array_append_new (
-      moves,
+    vector_add (
+      &status.moves,
       describe_move (&own, &queue.moves[i], &stored.moves.at[i], &totals));
-  json_t *result = json_pack (
-    "{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "state",
-    name_state (&stored, &queue), "done_moves", number_json (stored.done),
-    "skipped_moves", number_json (stored.skipped), "total_moves",
-    number_json (stored.done + stored.skipped + queue.count +
-                 stored.failed.count),
-    "done_bytes", number_json (totals.done_bytes), "total_bytes",
-    number_json (totals.done_bytes + totals.left_bytes), "seconds_left",
-    estimate_seconds (&totals), "moves", moves, "failed",
-    schema_render (AS (failed_moves, &stored.failed)));
-
-  json_object_set_new (result, "text", summarize (result));
-  return result;
+  failed_moves_set (&status.failed, &stored.failed);
+  status.done_bytes = totals.done_bytes;
+  status.total_bytes = totals.done_bytes + totals.left_bytes;
+  estimate_seconds (&status, &totals);
+  status.text = summarize (&status);
+  return status;
 }

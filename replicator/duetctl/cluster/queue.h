@@ -9,11 +9,36 @@
 
 #include "cluster.h"
 #include "duetctl/decide/queue.h"
-#include "queue-record.h"
 
 #define QUEUE_UNIT "duet-rebalance.service"
 
 /* ------------------------------------------------------------- queue-view.c */
+
+/* A move that has not ended.  It has the names of the volume and the hosts. */
+struct queue_row {
+  const char *volume, *from, *to, *reason;
+  uint64_t done_bytes, total_bytes;
+  bool runs;
+  const char *waits; /* why; NULL if it runs */
+  const char *error; /* of the last attempt, or "" */
+};
+
+VECTOR (queue_rows, struct queue_row);
+
+/* What "duetctl rebalance status --json" prints. */
+struct queue_status {
+  bool exists;
+  const char *state;
+  uint64_t done_moves, skipped_moves, total_moves;
+  uint64_t done_bytes, total_bytes;
+  uint64_t seconds_left;
+  bool has_estimate;
+  struct queue_rows moves;
+  struct failed_moves failed;
+  const char *text; /* the line for the status, "duetctl health" and the page */
+};
+
+SCHEMA_DECLARE (queue_status);
 
 #define CLEANUP_QUEUE __attribute__ ((cleanup (queue_view_free)))
 
@@ -25,10 +50,8 @@ void queue_view_free (struct queue *queue);
 char *queue_view_explain (const struct cluster *cluster,
                           const struct queue_move *move,
                           const struct queued_move *stored);
-/* Returns what "duetctl rebalance status --json" prints, or NULL if the record
- * has no queue.
- */
-json_t *queue_view_describe (const struct cluster *cluster);
+/* Returns the status of the queue.  It does not exist if the record has none. */
+struct queue_status queue_view_describe (const struct cluster *cluster);
 
 /* ------------------------------------------------------------- queue-edit.c */
 
@@ -72,9 +95,9 @@ int queue_run_move (void);
 /* ------------------------------------------------------------------ hints.c */
 
 /* Returns the guests for this host's report.  LAST is its previous report. */
-json_t *hints_describe_guests (const struct cluster *cluster,
-                               const json_t *last);
+struct reported_guests hints_describe_guests (const struct cluster *cluster,
+                                              const struct report *last);
 /* Returns the texts that suggest a rebalance. */
-json_t *hints_list (const struct cluster *cluster);
+struct strings hints_list (const struct cluster *cluster);
 
 #endif /* DUET_DUETCTL_QUEUE_H */

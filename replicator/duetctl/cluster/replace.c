@@ -196,14 +196,14 @@ await_only_member (struct cluster *cluster, const struct replacement *change)
 
   for (uint64_t until_ms = clock_ms () + SERVE_MS; clock_ms () < until_ms;
        run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = volume_ask_status (entry->name, NULL);
-    struct node_state node = node_state_of (status);
+    AUTO (node_status, status) = volume_ask_status_typed (entry->name, NULL);
+    struct node_state node = status.state;
     struct place_generation now = { .of_node = node.generation,
                                     .is_undecided = node.awaits_generation };
 
     if (!node.is_serving)
       continue;
-    cluster_read_generation (cluster, node_details_of (status).volume_id, &now);
+    cluster_read_generation (cluster, status.volume_id, &now);
     /* A volume with one host has no key, and no other copy. */
     if (entry->hosts.count == 1 || place_may_commit (&now, change->paused))
       return true;
@@ -354,10 +354,10 @@ report_refused_copies (struct cluster *cluster, struct findings *findings)
       continue;
     const char *name = cluster_entry (cluster, volume->key)->name;
     const char *host = view_name (cluster, peer);
-    json_auto_t *status = volume_ask_status (name, NULL);
+    AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
 
-    if (format_has_reason (status, REASON_OTHER_PEER_HERE) ||
-        format_has_reason (status, REASON_OTHER_PEER_THERE))
+    if (status.reason == REASON_OTHER_PEER_HERE ||
+        status.reason == REASON_OTHER_PEER_THERE)
       findings_note (findings, FINDING_COPY_OF_OTHER_PEER, name, host);
   }
 }

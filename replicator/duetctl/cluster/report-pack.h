@@ -7,13 +7,14 @@
 #define DUET_DUETCTL_REPORT_PACK_H
 
 #include "duetctl/record/cluster-record.h"
+#include "reported.h"
 
-/* Returns the new value for REPORT in etcd.  It is compressed if each of the
- * record's HOSTS can read that, as their decoded REPORTS show.
+/* Returns the value for REPORT in etcd, which the caller frees.  It is
+ * compressed if each of the record's HOSTS can read that, as their REPORTS show.
  */
-json_t *report_pack_encode (json_t *report, struct cluster_hosts hosts,
-                            json_t *reports);
-/* Returns a new reference to the report in VALUE, or NULL if it is damaged. */
-json_t *report_pack_decode (json_t *value);
+char *report_pack_encode (struct report *report, struct cluster_hosts hosts,
+                          struct reports reports);
+/* Parses such a VALUE.  Returns false if it is damaged. */
+bool report_pack_decode (const char *value, struct report *report);
 
 #endif /* DUET_DUETCTL_REPORT_PACK_H */

@@ -26,100 +26,108 @@
  */
 #define LAST_REPORT "/run/duet-report.json"
 
-/* ENTRY is from rows_json, and LAST is from the previous report. */
-static json_t *
-describe_copy (const struct volume_conf *conf, const json_t *entry,
-               const json_t *last)
+/* LAST is from the previous report. */
+static struct reported_copy
+describe_copy (const struct volume_conf *conf, const struct volume_row *row,
+               const struct report *last)
 {
-  struct listed_volume volume = listed_volume (entry);
-  struct node_snapshots snapshots = node_details_snapshots (entry);
-  struct node_state node = node_state_of (entry);
-  json_t *copy = json_pack (
-    "{s:o, s:o, s:b, s:b, s:b}", "serial", number_json (conf->serial), "bytes",
-    number_json (volume.used_bytes + snapshots.disk_bytes), "in_sync",
-    node.is_in_sync && snapshots.single == 0, "in_use", volume.is_in_use,
-    "paused", node.is_paused);
-  uint64_t now_ms = clock_ms (), since_ms = typed_copy (last).alone_since_ms;
+  const struct node_state *node = &row->status.state;
+  struct reported_copy copy = {
+    .exists = true,
+    .key = lists_copy_text (id_text (conf->key, (char[ID_TEXT]){ "" })),
+    .serial = conf->serial,
+    .bytes = row->facts.used_bytes + row->status.snapshots.disk_bytes,
+    .is_in_sync = node->is_in_sync && row->status.snapshots.single == 0,
+    .is_in_use = row->placement.is_in_use,
+    .is_paused = node->is_paused,
+    .has_direct = node->answers,
+    .direct_connections = node->direct_connections,
+    .reported_s = (uint64_t) time (NULL),
+    .is_alone = node->state == STATE_SOLO && !node->is_paused &&
+      (!node->is_connected || node->peer_state == STATE_FAILED),
+  };
+  const struct reported_copy *before = reported_copy (last, copy.key);
+  uint64_t now_ms = clock_ms ();
 
-  cluster_view_copy_keys (copy, entry);
-  if (node.answers)
-    set_number (copy, "direct_connections", node.direct_connections);
-  json_object_set (copy, "resync", volume.resync);
-  if (node.state == STATE_SOLO && !node.is_paused &&
-      (!node.is_connected || node.peer_state == STATE_FAILED)) {
-    if (since_ms == 0 || typed_copy (last).serial != conf->serial)
-      since_ms = now_ms;
-    set_number (copy, "since_ms", since_ms);
-    set_number (copy, "alone_ms", now_ms - since_ms);
+  copy_facts_set (&copy.facts, &row->facts);
+  node_resync_set (&copy.resync, &row->status.resync);
+  if (copy.is_alone) {
+    copy.alone_since_ms = before->is_alone && before->serial == conf->serial
+      ? before->alone_since_ms
+      : now_ms;
+    copy.alone_ms = now_ms - copy.alone_since_ms;
   }
   return copy;
 }
 
 /* Adds how much of each moving volume has arrived in FOLDER. */
 static void
-add_arrivals (json_t *report, const char *folder)
+add_arrivals (struct report *report, const char *folder)
 {
-  json_auto_t *paths = files_glob (files_text ("%s/*." COPY_NEW, folder));
+  AUTO (strings,
+        paths) = files_glob_typed (files_text ("%s/*." COPY_NEW, folder));
   struct stat file;
 
-  list_foreach (path, paths)
-    if (lstat (json_string_value (path), &file) == 0)
-      set_number (child_at (report, "arrived", json_object ()),
-                  basename (json_string_value (path)),
-                  (uint64_t) file.st_blocks * 512);
+  vector_foreach (path, paths)
+    if (lstat (*path, &file) == 0)
+      *lists_count (&report->arrived, basename (*path),
+                    0) = (uint64_t) file.st_blocks * 512;
 }
 
 /* Until add_copies runs, all data in the pool counts as other data.  A file
  * that this host could not delete or rename has lost its name all the same.
  */
 static void
-add_pool (const struct cluster *cluster, json_t *report, const char *pool)
+add_pool (const struct cluster *cluster, struct report *report,
+          const char *pool)
 {
   char folder[POOL_PATH];
   bool is_down = pool_health_is_down (cluster->pair, pool, NULL);
-  json_t *state = pool_measure (cluster->pair, pool,
-                                cluster_host_name (cluster, cluster->me));
+  struct pool_facts state = pool_measure_typed (
+    cluster->pair, pool, cluster_host_name (cluster, cluster->me));
 
   /* Such a pool has no usable room. */
-  if (listed_pool (state).is_mounted &&
-      (is_down || !pool_is_writable (cluster->pair, pool)))
-    json_object_update_new (
-      state, json_pack ("{s:b, s:i}", "read_only", true, "free_bytes", 0));
-  json_object_set_new (typed_report (report).pools, pool, state);
+  if (state.is_mounted &&
+      (is_down || !pool_is_writable (cluster->pair, pool))) {
+    state.is_read_only = state.has_free = true;
+    state.free_bytes = 0;
+  }
+  lists_set_text (&state.name, pool);
+  vector_add (&report->pools, state);
   if (is_down)
     return;
-  json_auto_t *paths = files_glob (
+  AUTO (strings, paths) = files_glob_typed (
     files_text ("%s/*.img", pools_data_folder (cluster->pair, pool, folder)));
   AUTO (left_notes, left) = left_files_load ();
 
   add_arrivals (report, folder);
-  list_foreach (path, paths) {
-    if (left_files_names (left, json_string_value (path)))
+  vector_foreach (path, paths) {
+    if (left_files_names (left, *path))
       continue;
-    char *name = files_text ("%s/%s", pool,
-                             basename (json_string_value (path)));
+    char *name = files_text ("%s/%s", pool, basename (*path));
 
     *strrchr (name, '.') = '\0';
-    json_object_set_new (typed_report (report).other_data, name, json_true ());
+    flags_put (&report->other_data, name, true);
   }
 }
 
 /* Was COPY in sync when the timer last asked its node? */
 static bool
-is_recently_in_sync (const json_t *copy)
+is_recently_in_sync (const struct reported_copy *copy)
 {
   enum { RECENT_S = 15 };
 
-  return typed_copy (copy).is_in_sync &&
-    (uint64_t) time (NULL) - typed_copy (copy).reported_s <= RECENT_S;
+  return copy->is_in_sync &&
+    (uint64_t) time (NULL) - copy->reported_s <= RECENT_S;
 }
 
 /* A command does not wait for the nodes of the volumes that it leaves alone. */
 static bool
-add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
+add_copies (const struct cluster *cluster, struct report *report,
+            const struct report *last)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_t *copies = typed_report (report).copies;
+
   char key[ID_TEXT];
 
   if (!volumes_list (&volumes))
@@ -135,42 +143,44 @@ add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
 
     if (conf == NULL || conf->key == 0 || conf_is_elsewhere (conf))
       continue;
-    json_t *before = json_object_get (last, id_text (conf->key, key));
+    const struct reported_copy *before = reported_copy (
+      last, id_text (conf->key, key));
 
-    if (cluster_skips (cluster, key) && is_recently_in_sync (before))
-      json_object_set (copies, key, before);
+    if (cluster_skips (cluster, key) && is_recently_in_sync (before)) {
+      struct reported_copy copy = {};
+
+      reported_copy_set (&copy, before);
+      lists_set_text (&copy.key, key);
+      vector_add (&report->copies, copy);
+    }
     else
       chosen[asked.count++] = volumes.list[i];
-    json_object_del (
-      typed_report (report).other_data,
+    flags_remove (
+      &report->other_data,
       files_text ("%s/%s", pools_of_volume (conf), volumes.list[i].name));
   }
   CLEANUP_ROWS struct volume_rows rows = rows_ask (&asked, -1);
-  json_auto_t *list = rows_json (&rows);
 
-  list_foreach (entry, list) {
-    const struct volume_conf *conf = chosen[entry_i].conf;
-
-    id_text (conf->key, key);
-    json_object_set_new (
-      copies, key, describe_copy (conf, entry, json_object_get (last, key)));
-  }
-  if (asked.count == json_object_size (copies))
-    json_object_set_new (report, "load",
-                         guest_load_measure (cluster->pair, &volumes, &rows));
-  return list != NULL;
+  for (size_t i = 0; i < rows.count; i++)
+    vector_add (&report->copies,
+                describe_copy (chosen[i].conf, &rows.at[i], last));
+  if (asked.count == report->copies.count)
+    report->load = guest_load_measure_typed (cluster->pair, &volumes, &rows);
+  if (!report->load.exists)
+    guest_load_set (&report->load, &last->load);
+  return rows.at != NULL;
 }
 
 /* This host may have both a spare and a current copy of a volume. */
 static void
-add_spares (struct cluster *cluster, json_t *report)
+add_spares (struct cluster *cluster, struct report *report)
 {
-  json_object_set_new (report, "spares", spares_describe (cluster));
-  json_object_set (cluster->reports, cluster->me, report);
-  json_auto_t *spares = spares_of_cluster (cluster);
+  report->spares = spares_describe (cluster);
+  cluster_note_report (cluster, report);
+  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
 
   spare_answers_compare (cluster, spares);
-  spare_answers_add (cluster, typed_report (report).copies, spares);
+  spare_answers_add (cluster, report->copies, spares);
 }
 
 /* Such a host cannot write VOLUME.conf, so a new node would not start there. */
@@ -185,85 +195,85 @@ has_full_system_disk (void)
     (uint64_t) disk.f_bfree * disk.f_frsize < FULL_BYTES;
 }
 
-/* The other hosts learn of this one's problems only from its monitor.  A result
- * is missing for two minutes after each boot.
+/* Sets the findings of REPORT, from the last runs of the timer and the monitor.
+ * Those of the pools are new, so the end of a disk's replacement counts at once.
  */
-static bool
-lacks_monitor (const json_t *file)
+static void
+add_findings (const struct cluster *cluster, struct report *report)
 {
-  return !files_exists (MONITOR_TIMER_LINK) ||
-    (world_file_monitor (file).findings == NULL &&
-     world_file_age_ms (file, WORLD_MONITOR) != UINT64_MAX);
-}
+  AUTO (saved_timer, timer) = {};
+  AUTO (saved_monitor, monitor) = {};
+  struct world_parts parts = { .at = { [WORLD_TIMER] = AS (saved_timer, &timer),
+                                       [WORLD_MONITOR] = AS (saved_monitor,
+                                                             &monitor) } };
 
-/* Adds the present findings of the pools to those of the timer's last run.  So
- * the end of a disk's replacement counts at once.  FILE is the world's file.
- */
-static json_t *
-list_own_findings (const struct cluster *cluster, const json_t *file)
-{
-  CLEANUP_FINDINGS struct findings findings = findings_json_parse (
-    typed_report (world_file_part (file, WORLD_TIMER)).problems);
-
-  pool_health_add_findings (&findings, cluster->pair);
-  if (lacks_monitor (file))
-    findings_note (&findings, FINDING_NO_MONITOR,
+  world_file_read_typed (&parts);
+  report->has_findings = true;
+  findings_add_all (&report->findings, &timer.findings, "");
+  pool_health_add_findings (&report->findings, cluster->pair);
+  /* The other hosts learn of this one's problems only from its monitor.  A result
+   * is missing for two minutes after each boot.
+   */
+  if (!files_exists (MONITOR_TIMER_LINK) ||
+      (!monitor.exists && parts.age_ms[WORLD_MONITOR] != UINT64_MAX))
+    findings_note (&report->findings, FINDING_NO_MONITOR,
                    cluster_host_name (cluster, cluster->me));
-  return findings_json (&findings);
+  report->has_checked = timer.exists;
+  report->checked = timer.checked;
+  report->has_monitor = monitor.exists;
+  findings_add_all (&report->monitor, &monitor.findings, "");
+  report->sends_no_mails = monitor.is_silent;
 }
 
 bool
 report_send (struct cluster *cluster)
 {
-  json_auto_t *last = files_load (LAST_REPORT), *file = world_file_read ();
-  const json_t *of_timer = world_file_part (file, WORLD_TIMER);
-  json_auto_t *report = json_pack (
-    "{s:s, s:o, s:{}, s:{}, s:{}, s:o?, s:O*}", "host", cluster->me, "revision",
-    number_json (cluster->record.revision), "pools", "copies", "other_data",
-    "problems", list_own_findings (cluster, file), "monitor",
-    world_file_monitor (file).findings);
-  json_auto_t *pools = pool_list (cluster->pair);
+  AUTO (strings, pools) = pool_list_typed (cluster->pair);
+  AUTO (report, last) = {};
+  AUTO (report, report) = {
+    .exists = true,
+    .host = lists_copy_text (cluster->me),
+    .version = lists_copy_text (duet_version),
+    .has_version = true,
+    .time_s = (uint64_t) time (NULL),
+    .revision = cluster->record.revision,
+    .has_full_system_disk = has_full_system_disk (),
+    .knows_maintenance = true,
+  };
 
-  json_object_set (report, "checked", json_object_get (of_timer, "checked"));
-  json_object_set (report, "load", json_object_get (last, "load"));
-  /* Without this key, 0.8 warns that this host ignores a maintenance. */
-  json_object_set_new (report, "knows_maintenance", json_true ());
-  json_object_set_new (report, "guests", hints_describe_guests (cluster, last));
-  json_object_set_new (report, "version", json_string (duet_version));
-  set_number (report, "time_s", (uint64_t) time (NULL));
+  files_load_typed (LAST_REPORT, AS (report, &last));
+  add_findings (cluster, &report);
+  report.guests = hints_describe_guests (cluster, &last);
   if (files_exists (SHUTDOWN_FILE)) {
-    json_object_set_new (report, "shutdown", files_load (SHUTDOWN_FILE));
+    files_load_typed (SHUTDOWN_FILE, AS (reported_shutdown, &report.shutdown));
     /* The timers have stopped, so they would not withdraw a solved problem. */
-    json_object_del (report, "problems");
-    json_object_del (report, "monitor");
+    report.has_findings = report.has_monitor = false;
   }
-  if (world_file_monitor (file).is_silent)
-    json_object_set_new (report, "no_mails", json_true ());
-  if (has_full_system_disk ())
-    json_object_set_new (report, "system_disk_full", json_true ());
   thin_status_renew ();
-  list_foreach (pool, pools)
-    add_pool (cluster, report, json_string_value (pool));
-  if (!add_copies (cluster, report, typed_report (last).copies))
+  vector_foreach (pool, pools)
+    add_pool (cluster, &report, *pool);
+  if (!add_copies (cluster, &report, &last))
     return false;
-  add_spares (cluster, report);
-  return files_save (LAST_REPORT, report) && cluster_report (cluster, report);
+  add_spares (cluster, &report);
+  return files_save_typed (LAST_REPORT, AS (report, &report)) &&
+    cluster_report (cluster, &report);
 }
 
 void
 report_findings (const struct cluster *cluster, const struct findings *findings,
                  uint64_t revision)
 {
-  json_t *report = json_object_get (cluster->reports, cluster->me);
-  json_auto_t *saved = json_pack ("{s:o, s:o}", "problems",
-                                  findings_json (findings), "checked",
-                                  number_json (revision));
+  struct report *report = vector_find (cluster->reports, host, cluster->me);
+  struct saved_timer saved = { *findings, revision, .exists = true };
+  AUTO (report, fresh) = {};
 
-  world_store (WORLD_TIMER, saved);
-  json_auto_t *file = world_file_read ();
-
-  json_object_set_new (report, "problems", list_own_findings (cluster, file));
-  set_number (report, "checked", revision);
+  world_store_typed (WORLD_TIMER, AS (saved_timer, &saved));
+  add_findings (cluster, &fresh);
+  if (report == NULL)
+    return;
+  findings_set (&report->findings, &fresh.findings);
+  report->checked = revision;
+  report->has_checked = true;
 }
 
 /* ---------------------------------------------------------- the other hosts */
@@ -274,8 +284,8 @@ report_findings (const struct cluster *cluster, const struct findings *findings,
 static bool
 is_newer (const struct cluster *cluster, const char *host, const char *other)
 {
-  uint64_t stamp = cluster_report_of (cluster, host).stamp;
-  uint64_t before = cluster_report_of (cluster, other).stamp;
+  uint64_t stamp = cluster_report_of (cluster, host)->stamp;
+  uint64_t before = cluster_report_of (cluster, other)->stamp;
 
   return stamp == 0 || (before != 0 && stamp > before);
 }
@@ -286,14 +296,14 @@ report_best_host (const struct cluster *cluster, const char *key)
   const char *best = "";
 
   vector_foreach (host, cluster_entry (cluster, key)->hosts) {
-    const json_t *copy = view_copy (cluster, key, host->key);
-    const json_t *other = view_copy (cluster, key, best);
+    const struct reported_copy *copy = view_copy (cluster, key, host->key);
+    const struct reported_copy *other = view_copy (cluster, key, best);
 
-    if (copy == NULL)
+    if (!copy->exists)
       continue;
-    if (!listed_volume (other).has_state ||
-        (node_state_of (copy).is_in_charge &&
-         (!node_state_of (other).is_in_charge ||
+    if (other->facts.state_name == NULL ||
+        (reported_state (copy).is_in_charge &&
+         (!reported_state (other).is_in_charge ||
           is_newer (cluster, host->key, best))))
       best = host->key;
   }
@@ -303,17 +313,14 @@ report_best_host (const struct cluster *cluster, const char *key)
 static void
 add_kept_spares (const struct cluster *cluster, struct findings *findings)
 {
-  json_auto_t *spares = spares_of_cluster (cluster);
+  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
 
-  list_foreach (one, spares) {
-    struct typed_spare spare = typed_spare (one);
-
-    if (spare.advice[0] != '\0')
-      findings_note (findings, FINDING_KEPT_COPY, spare.host, spare.file,
-                     spare.name[0] != '\0' ? files_text (" of %s", spare.name)
-                                           : "",
-                     spare.reason, spare.advice);
-  }
+  vector_foreach (spare, spares)
+    if (spare->advice[0] != '\0')
+      findings_note (findings, FINDING_KEPT_COPY, spare->host, spare->file,
+                     spare->name[0] != '\0' ? files_text (" of %s", spare->name)
+                                            : "",
+                     spare->reason, spare->advice);
 }
 
 /* Such a host holds back "duetctl apply", and each unfinished task of it. */
@@ -337,24 +344,24 @@ check_host (const struct cluster *cluster, const char *id,
             struct findings *findings)
 {
   struct cluster_host host = *cluster_host (cluster, id);
-  const json_t *report = json_object_get (cluster->reports, id);
+  const struct report *report = cluster_report_of (cluster, id);
 
   if (record_has_retired (strtoull (id, NULL, 16)))
     findings_note (findings, FINDING_HOST_RETIRED, host.name);
-  else if (report == NULL &&
-           maintenance_has_host_typed (&cluster->record.maintenance, host.name))
+  else if (!report->exists &&
+           maintenance_has_host (&cluster->record.maintenance, host.name))
     findings_note (findings, FINDING_HOST_IN_MAINTENANCE, host.name);
-  else if (report == NULL)
+  else if (!report->exists)
     findings_note (findings, FINDING_HOST_AWAY, host.name);
   else if (host.is_leaving)
     findings_note (findings, FINDING_HOST_LEAVES, host.name);
-  findings_json_merge (findings, typed_report (report).problems, NULL);
+  findings_add_all (findings, &report->findings, "");
 }
 
-static json_t *
+static struct findings
 list_findings (const struct cluster *cluster)
 {
-  CLEANUP_FINDINGS struct findings findings = { NULL };
+  struct findings findings = { NULL };
 
   if (cluster->record.is_frozen) {
     CLEANUP_ADVICE struct advice *advice = cluster_advise_unfinished (cluster);
@@ -366,128 +373,164 @@ list_findings (const struct cluster *cluster)
   vector_foreach (host, cluster->record.hosts)
     check_host (cluster, host->id, &findings);
   add_kept_spares (cluster, &findings);
-  return findings_json (&findings);
+  return findings;
 }
 
 /* Does a report have facts from before the end of HOST's maintenance? */
 static bool
 is_returning (const struct cluster *cluster, const struct cluster_host *host)
 {
-  object_foreach (id, report, cluster->reports)
-    if (typed_report (report).checked < host->returned)
+  vector_foreach (report, cluster->reports)
+    if ((report->has_checked ? report->checked : report->revision) <
+        host->returned)
       return true;
   return false;
 }
 
-json_t *
+struct view_hosts
 report_hosts (const struct cluster *cluster)
 {
-  json_t *list = json_array ();
+  const struct maintenance *maintenance = &cluster->record.maintenance;
+  struct view_hosts list = {};
 
   vector_foreach (host, cluster->record.hosts) {
     const char *state = host->is_leaving ? "leaving" : "up";
-    int copies = 0;
+    struct view_host item = {
+      .name = lists_copy_text (host->name),
+      .id = lists_copy_text (host->id),
+      .state = lists_copy_text (
+        cluster_has_report (cluster, host->id) ? state : "away"),
+      .has_copies = true,
+    };
 
     vector_foreach (entry, cluster->record.volumes)
-      copies += entry_has_host (entry, host->id);
-    json_array_append_new (
-      list,
-      json_pack ("{s:s, s:s, s:s, s:i}", "host", host->name, "id", host->id,
-                 "state", has_key (cluster->reports, host->id) ? state : "away",
-                 "copies", copies));
-    if (maintenance_has_host_typed (&cluster->record.maintenance, host->name))
-      json_object_set_new (
-        json_array_get (list, json_array_size (list) - 1), "maintenance",
-        schema_render (AS (maintenance, &cluster->record.maintenance)));
-    else if (is_returning (cluster, host))
-      json_object_set_new (json_array_get (list, json_array_size (list) - 1),
-                           "returning", json_true ());
+      item.copies += entry_has_host (entry, host->id);
+    if (maintenance_has_host (maintenance, host->name))
+      item.maintenance = schema_dump (AS (maintenance, maintenance));
+    else
+      item.is_returning = is_returning (cluster, host);
+    vector_add (&list, item);
   }
   return list;
 }
 
-/* SEEN has the result of cluster_view_stamp for each host. */
+/* VIEW has the systems already. */
 static void
-add_volume (const struct cluster *cluster, json_t *view, const char *key,
-            const json_t *seen)
+add_volume (const struct cluster *cluster, struct saved_view *view,
+            const struct cluster_entry *entry)
 {
-  const struct cluster_entry *entry = cluster_entry (cluster, key);
-  const char *name = entry->name;
-  const char *best = report_best_host (cluster, key);
-  json_t *copy = json_copy (view_copy (cluster, key, best));
+  const char *best = report_best_host (cluster, entry->key);
+  const struct view_system *system = vector_find (
+    view->systems, host, cluster_host_name (cluster, best));
 
-  json_object_set (copy, "seen_ms", json_object_get (seen, best));
-  json_object_set_new (cluster_view_of (view).volumes, name, copy);
-  vector_foreach (host, entry->hosts)
-    cluster_view_add_node (view, name, cluster_host_name (cluster, host->key),
-                           view_copy (cluster, key, host->key));
+  if (system != NULL)
+    cluster_view_add_volume (view, entry->name,
+                             &view_copy (cluster, entry->key, best)->facts,
+                             system->seen_ms);
+  vector_foreach (host, entry->hosts) {
+    const struct reported_copy *copy = view_copy (cluster, entry->key,
+                                                  host->key);
+
+    if (copy->exists)
+      cluster_view_add_node_typed (view, entry->name,
+                                   cluster_host_name (cluster, host->key),
+                                   &copy->facts, copy->bytes);
+  }
 }
 
-/* Returns the pools of the host ID, each with its "rebuild_margin_bytes". */
-static json_t *
-describe_pools (const struct cluster *cluster, const struct place_view *view,
-                const char *id)
+/* Adds the pools of HOST to VIEW, each with its margin for a rebuild. */
+static void
+add_pools (const struct cluster *cluster, struct saved_view *view,
+           const struct cluster_host *host)
 {
-  json_t *pools = json_deep_copy (cluster_report_of (cluster, id).pools);
-  int host = view_index (cluster, id);
+  int index = view_index (cluster, host->id);
   struct ledger ledger;
 
-  object_foreach (name, pool, host != NO_HOST ? pools : NULL) {
-    ledger_open (&ledger, view, view_pool_index (cluster, name), NULL);
-    int64_t margin = ledger_margin (&ledger, host);
-
-    if (margin != INT64_MAX)
-      json_object_set_new (pool, "rebuild_margin_bytes", json_integer (margin));
+  cluster_view_add_pools (view, host->name,
+                          &cluster_report_of (cluster, host->id)->pools);
+  if (index == NO_HOST)
+    return;
+  vector_foreach (pool, view->pools.at[view->pools.count - 1].pools) {
+    ledger_open (&ledger, &cluster->view, view_pool_index (cluster, pool->name),
+                 NULL);
+    pool->margin_bytes = ledger_margin (&ledger, index);
+    pool->has_margin = pool->margin_bytes != INT64_MAX;
   }
-  return pools;
+}
+
+/* Adds what the hosts report about themselves.  The first one that can send
+ * mails does so.
+ */
+static void
+add_hosts (const struct cluster *cluster, struct saved_view *view,
+           const struct saved_view *before)
+{
+  CLEANUP_VIEW struct cluster own = view_borrow (cluster);
+  bool has_sender = false;
+
+  view_build (&own);
+  vector_foreach (host, cluster->record.hosts) {
+    const struct report *report = cluster_report_of (cluster, host->id);
+    bool is_me = strcmp (host->id, cluster->me) == 0;
+
+    if (!report->exists)
+      continue;
+    add_pools (&own, view, host);
+    cluster_view_stamp_typed (
+      cluster_view_add_system_typed (view, host->name, report->version,
+                                     &report->load, report->time_s),
+      before, report->stamp);
+    if (!has_sender && report->has_monitor && !report->sends_no_mails) {
+      has_sender = true;
+      view->mails_elsewhere = !is_me;
+    }
+    if (!is_me)
+      findings_add_all_of_host (&view->monitor, &report->monitor, host->name);
+  }
+}
+
+static struct saved_view
+load_view (void)
+{
+  struct saved_view view = {};
+
+  world_file_load_typed (WORLD_CLUSTER, AS (saved_view, &view));
+  return view;
 }
 
 void
 report_publish (const struct cluster *cluster)
 {
-  json_auto_t *before = world_file_load (WORLD_CLUSTER), *seen = json_object ();
-  json_auto_t *view = json_pack ("{s:{}, s:{}, s:o}", "volumes", "pools",
-                                 "problems", list_findings (cluster));
-  CLEANUP_FINDINGS struct findings of_others = { NULL };
-  struct cluster borrowed = view_borrow (cluster);
+  AUTO (saved_view, before) = load_view ();
+  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
+  AUTO (saved_view, view) = {
+    .exists = true,
+    .has_volumes = true,
+    .findings = list_findings (cluster),
+    .hosts = report_hosts (cluster),
+    .jobs = job_list_build (cluster),
+    .hints = hints_list (cluster),
+    .spares = schema_dump (AS (reported_spares, &spares)),
+  };
 
-  view_build (&borrowed);
-  vector_foreach (host, cluster->record.hosts) {
-    const json_t *report = json_object_get (cluster->reports, host->id);
-    bool is_me = strcmp (host->id, cluster->me) == 0;
-
-    json_object_set_new (cluster_view_of (view).pools, host->name,
-                         describe_pools (cluster, &borrowed.view, host->id));
-    cluster_view_add_system (view, host->name, report);
-    set_number (seen, host->id,
-                cluster_view_stamp (view, before, host->name,
-                                    typed_report (report).stamp));
-    if (typed_report (report).sends_mails)
-      child_at (view, "mails_elsewhere", json_boolean (!is_me));
-    if (!is_me)
-      findings_json_merge (&of_others, typed_report (report).monitor,
-                           host->name);
-  }
-  view_free (&borrowed);
-  json_object_set_new (view, "monitor", findings_json (&of_others));
+  add_hosts (cluster, &view, &before);
   vector_foreach (entry, cluster->record.volumes)
-    add_volume (cluster, view, entry->key, seen);
-  json_object_set_new (view, "hosts", report_hosts (cluster));
-  json_object_set_new (view, "jobs", job_list_build (cluster));
-  job_list_mark_stuck (view, before, clock_ms ());
-  json_object_set_new (view, "hints", hints_list (cluster));
-  if (queue_is_active (&cluster->record))
-    json_object_set_new (view, "queue", queue_view_describe (cluster));
-  json_object_set_new (view, "spares", spares_of_cluster (cluster));
-  world_store (WORLD_CLUSTER, view);
+    add_volume (cluster, &view, entry);
+  job_list_mark_stuck (&view, &before, clock_ms ());
+  if (queue_is_active (&cluster->record)) {
+    AUTO (queue_status, queue) = queue_view_describe (cluster);
+
+    schema_copy (AS (view_queue, &view.queue), AS (queue_status, &queue));
+  }
+  world_store_typed (WORLD_CLUSTER, AS (saved_view, &view));
 }
 
 void
 report_failure (const struct findings *findings)
 {
-  json_auto_t *view = json_pack ("{s:o}", "problems", findings_json (findings));
+  struct saved_view view = { .exists = true, .findings = *findings };
 
-  world_store (WORLD_CLUSTER, view);
+  world_store_typed (WORLD_CLUSTER, AS (saved_view, &view));
 }
 
 /* Programs poll the list, so it does not wait for an etcd that the last
@@ -496,11 +539,10 @@ report_failure (const struct findings *findings)
 static bool
 open_quietly (struct cluster *cluster)
 {
-  json_auto_t *view = world_file_load (WORLD_CLUSTER);
+  AUTO (saved_view, view) = load_view ();
 
   complain_silence (true);
-  bool is_open = cluster_view_of (view).volumes != NULL &&
-    cluster_open (cluster);
+  bool is_open = view.has_volumes && cluster_open (cluster);
 
   complain_silence (false);
   return is_open;
@@ -519,7 +561,7 @@ report_refresh (void)
 }
 
 struct cluster_record
-report_newest_record_typed (void)
+report_newest_record (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   struct cluster_record record = {};
@@ -530,69 +572,55 @@ report_newest_record_typed (void)
   return record;
 }
 
-json_t *
-report_newest_record (void)
-{
-  AUTO (cluster_record, record) = report_newest_record_typed ();
-
-  return schema_render (AS (cluster_record, &record));
-}
-
-json_t *
+struct pool_hosts
 report_pool (const struct volume_conf *pair, const char *pool)
 {
-  json_auto_t *view = world_file_load (WORLD_CLUSTER);
+  AUTO (saved_view, view) = load_view ();
   int me = conf_this_node (pair, (char[CONF_HOST]){ "" });
-  json_t *hosts = json_array ();
+  struct pool_hosts hosts = {};
 
+  if (me != -1)
+    vector_add (&hosts, pool_measure_typed (pair, pool, pair->nodes[me].name));
   for (int i = 0; i < pair->node_count; i++) {
-    const char *name = pair->nodes[i].name;
-    json_auto_t *state = json_pack ("{s:s, s:n, s:n, s:s, s:n, s:n}", "host",
-                                    name, "folder", "mounted", "state",
-                                    "unknown", "free_bytes", "total_bytes");
+    const struct pool_facts *found = &(
+      struct pool_facts){ .host = pair->nodes[i].name };
+    struct pool_facts facts = {};
 
-    object_foreach (host, pools, cluster_view_of (view).pools)
-      if (names_is_host (host, name))
-        json_object_update (state, json_object_get (pools, pool));
     if (i == me)
-      json_array_insert_new (hosts, 0, pool_measure (pair, pool, name));
-    else
-      json_array_append (hosts, state);
+      continue;
+    vector_foreach (host, view.pools)
+      if (names_is_host (host->host, pair->nodes[i].name) &&
+          vector_find (host->pools, name, pool) != NULL)
+        found = vector_find (host->pools, name, pool);
+    pool_facts_set (&facts, found);
+    if (facts.state_name == NULL)
+      facts.state_name = lists_copy_text ("unknown");
+    vector_add (&hosts, facts);
   }
   return hosts;
 }
 
-void
-report_add_spares (json_t *list)
+struct reported_spares
+report_saved_spares (void)
 {
-  json_auto_t *view = world_file_load (WORLD_CLUSTER);
+  AUTO (saved_view, view) = load_view ();
+  struct reported_spares spares = {};
 
-  list_foreach (spare, cluster_view_of (view).spares) {
-    json_t *volume = listed_find_volume (list, typed_spare (spare).name);
-
-    if (volume != NULL && strcmp (typed_spare (spare).key, "") != 0)
-      json_array_append_new (
-        child_at (volume, "superseded", json_array ()),
-        json_pack ("{s:s, s:s, s:o, s:o, s:b, s:s}", "host",
-                   typed_spare (spare).host, "file", typed_spare (spare).file,
-                   "bytes", number_json (typed_spare (spare).bytes), "written",
-                   number_json (typed_spare (spare).written_s), "waits",
-                   typed_spare (spare).waits, "reason",
-                   typed_spare (spare).reason));
-  }
+  schema_read (AS (reported_spares, &spares), view.spares);
+  return spares;
 }
 
 void
 report_show_spares (void)
 {
-  json_auto_t *view = world_file_load (WORLD_CLUSTER);
+  AUTO (reported_spares, spares) = report_saved_spares ();
 
-  list_foreach (spare, cluster_view_of (view).spares) {
+  vector_foreach (spare, spares) {
     CLEANUP_FREE char *place = spares_format (spare);
 
     printf ("%s copy%s%s: %s: %s\n",
-            strcmp (typed_spare (spare).key, "") == 0 ? "unused" : "superseded",
-            typed_spare (spare).name[0] != '\0' ? " of " : "",
-            typed_spare (spare).name, place, typed_spare (spare).reason);
+            strcmp (spare->key, "") == 0 ? "unused" : "superseded",
+            spare->name[0] != '\0' ? " of " : "", spare->name, place,
+            spare->reason);
   }
 }

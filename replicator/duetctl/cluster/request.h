@@ -7,6 +7,8 @@
 #define DUET_DUETCTL_REQUEST_H
 
 #include "duetctl/record/cluster-record.h"
+#include "duetctl/record/record.h"
+#include "reported.h"
 
 #define REQUEST_COMMAND WORDS ("host", "--second")
 
@@ -20,7 +22,8 @@ struct request_etcd {
 /* Each step uses only some of the fields. */
 struct request {
   const char *step;
-  const char *volume;           /* "empty" */
+  const char *volume;           /* "empty" and "notice" */
+  const char *state, *kind;     /* "notice", which also has a "host" */
   const char *key;              /* "sync", "scan" and "commit"; may be NULL */
   uint64_t offset;              /* "scan" */
   uint64_t serial, paused;      /* "commit" */
@@ -46,6 +49,22 @@ struct request_advance {
   bool is_locked, is_unfinished;
 };
 
+/* What a host has for a forced removal, which may find no etcd. */
+struct request_remains {
+  struct strings incomplete; /* the keys of these copies */
+  struct reported_spares spares;
+};
+
+/* The answer to "files".  It is empty unless that host has newer ones. */
+struct request_offer {
+  struct request_etcd etcd;
+  struct cluster_record record;
+  struct record_file host_list;
+  struct pairs files; /* their contents, by path */
+};
+
+SCHEMA_DECLARE (request_offer);
+SCHEMA_DECLARE (request_remains);
 SCHEMA_DECLARE (request_etcd);
 SCHEMA_DECLARE (request);
 SCHEMA_DECLARE (request_scan);

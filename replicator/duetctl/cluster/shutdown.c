@@ -42,12 +42,12 @@ have_guests_stopped (void)
 static bool
 report_shutdown (struct cluster *cluster, bool guests_stopped)
 {
-  json_auto_t *state = json_pack ("{s:b}", "guests_stopped", guests_stopped);
+  struct reported_shutdown state = { true, guests_stopped };
   CLEANUP_CLOSE int lock = sync_lock ();
 
   if (lock == -1)
     return false;
-  if (!files_save (SHUTDOWN_FILE, state))
+  if (!files_save_typed (SHUTDOWN_FILE, AS (reported_shutdown, &state)))
     return false;
   return report_send (cluster);
 }
@@ -91,12 +91,11 @@ count_hosts (const struct cluster *cluster)
   struct downtime_hosts hosts = { .running = 0 };
 
   vector_foreach (host, cluster->record.hosts) {
-    struct typed_report report = cluster_report_of (cluster, host->id);
+    const struct report *report = cluster_report_of (cluster, host->id);
 
-    if (report.is_shutting_down)
-      hosts.stopping_guests += !report.has_stopped_guests;
-    else if (has_key (cluster->reports, host->id) ||
-             is_on (calls_node (cluster, host->id)))
+    if (report->shutdown.exists)
+      hosts.stopping_guests += !report->shutdown.has_stopped_guests;
+    else if (report->exists || is_on (calls_node (cluster, host->id)))
       hosts.running++;
   }
   return hosts;
@@ -137,7 +136,7 @@ shutdown_await_hosts (void)
     return EXIT_OK;
   if (!cluster_open (&cluster))
     return EXIT_UNREACHABLE;
-  bool is_planned = maintenance_has_host_typed (
+  bool is_planned = maintenance_has_host (
     &cluster.record.maintenance, cluster_host_name (&cluster, cluster.me));
 
   printf ("Waiting for the guests of all hosts that shut down.\n");
@@ -167,7 +166,7 @@ static bool
 is_leaving (const struct cluster *cluster, const char *host)
 {
   return strcmp (host, cluster->me) == 0 ||
-    cluster_report_of (cluster, host).has_stopped_guests;
+    cluster_report_of (cluster, host)->shutdown.has_stopped_guests;
 }
 
 /* Does a node of the volume ENTRY lose its peer, and still need etcd? */

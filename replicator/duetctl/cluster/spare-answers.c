@@ -1,14 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * spare-answers.c: tells the hosts of spares what this host's current copy has.
- * An answer has these keys:
- *
- *   node, counter  see struct spare_keeper
- *   history        the ids of its generations
- *   forced         the id of the newest forced one, if there is any
- *   snapshots      by id, for those of the spares: "kept", "ended" or "missing"
- *   unreadable     its ranges, as in the node's status
- *   comparison     on the primary: "none", "running", "equal" or "different"
+ 
  */
 #include "base/clock.h"
 #include "duetctl/host/await.h"
@@ -36,20 +29,13 @@ read_own_copy (const char *name, struct copy_contents *contents)
   return good;
 }
 
-static json_t *
-describe_node (const struct spare_metadata *meta)
-{
-  return json_pack ("{s:o, s:o}", "node", id_json (meta->record.node),
-                    "counter", number_json (meta->count.own));
-}
-
 struct cluster_keeper
 spare_answers_describe_keeper (const char *name)
 {
-  json_auto_t *status = volume_ask_status (name, NULL);
+  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
   struct cluster_keeper keeper = {
     .counter = META_UNKNOWN,
-    .is_unconfirmed = node_details_of (status).is_unconfirmed,
+    .is_unconfirmed = status.is_unconfirmed,
   };
   struct copy_contents contents;
 
@@ -65,19 +51,19 @@ spare_answers_describe_keeper (const char *name)
  * verify of one copy is no comparison.
  */
 static const char *
-comparison_of (const json_t *status)
+comparison_of (const struct node_status *status)
 {
-  struct node_comparison last = node_details_comparison (status);
+  const struct node_verify *last = &status->verify;
 
-  if (node_state_of (status).state != STATE_PRIMARY)
-    return NULL;
-  if (last.is_active)
+  if (status->state.state != STATE_PRIMARY)
+    return "";
+  if (last->is_active)
     return "running";
-  if (!last.exists || last.is_cancelled || last.is_of_one_copy)
+  if (!last->exists || last->why_ended != NULL || last->is_of_one_copy)
     return "none";
-  if (last.different_blocks == 0)
+  if (last->different_blocks == 0)
     return "equal";
-  return last.left_blocks > 0 ? "different" : "none";
+  return status->compared.different_blocks > 0 ? "different" : "none";
 }
 
 static const char *
@@ -92,52 +78,48 @@ fate_of (const struct snapshot_summary *snapshots, uint64_t id)
   return "missing";
 }
 
-static json_t *
-answer_for (const char *key, const char *name, const json_t *spares)
+/* Leaves the answer of COPY as it is if its data may be outdated. */
+static void
+add_answer (struct reported_copy *copy, const char *name,
+            struct reported_spares spares)
 {
-  json_auto_t *status = volume_ask_status (name, NULL);
+  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
+  struct reported_answer *answer = &copy->answer;
   struct copy_contents contents;
   const struct gen_record *record = &contents.meta.record;
+  char id[ID_TEXT];
 
-  if (status == NULL || !read_own_copy (name, &contents) ||
+  if (!status.exists || !read_own_copy (name, &contents) ||
       record->data != DATA_CURRENT)
-    return NULL;
-  json_t *answer = describe_node (&contents.meta);
-  json_t *history = child_at (answer, "history", json_array ());
-  json_t *fates = child_at (answer, "snapshots", json_object ());
-
+    return;
+  reported_answer_set (
+    answer,
+    &(struct reported_answer){ .exists = true,
+                               .node = record->node,
+                               .counter = contents.meta.count.own,
+                               .unreadable = status.unreadable.ranges,
+                               .comparison = comparison_of (&status) });
   for (uint32_t i = 0; i < record->history_count; i++) {
-    json_array_append_new (history, id_json (record->history[i].gen.id));
-    if (record->history[i].kind == GEN_FORCE && !has_key (answer, "forced"))
-      json_object_set_new (answer, "forced",
-                           id_json (record->history[i].gen.id));
+    lists_add_text (&answer->history, "%s",
+                    id_text (record->history[i].gen.id, id));
+    if (record->history[i].kind == GEN_FORCE && answer->forced == 0)
+      answer->forced = record->history[i].gen.id;
   }
-  list_foreach (spare, spares)
-    list_foreach (id,
-                  strcmp (typed_spare (spare).key, key) == 0
-                    ? typed_spare (spare).snapshots
-                    : NULL)
-      json_object_set_new (
-        fates, json_string_value (id),
-        json_string (fate_of (&contents.snapshots,
-                              strtoull (json_string_value (id), NULL, 16))));
-  json_object_set (answer, "unreadable",
-                   node_details_of (status).unreadable_ranges);
-  json_object_set_new (answer, "comparison",
-                       json_pack ("s?", comparison_of (status)));
-  return answer;
+  vector_foreach (spare, spares)
+    if (strcmp (spare->key, copy->key) == 0)
+      vector_foreach (one, spare->snapshots)
+        lists_set (&answer->fates, *one,
+                   fate_of (&contents.snapshots, strtoull (*one, NULL, 16)));
 }
 
 void
-spare_answers_add (const struct cluster *cluster, json_t *copies,
-                   const json_t *spares)
+spare_answers_add (const struct cluster *cluster, struct reported_copies copies,
+                   struct reported_spares spares)
 {
-  object_foreach (key, copy, copies) {
-    const char *name = cluster_entry (cluster, key)->name;
-
-    if (list_find (spares, "key", key) != NULL && view_has_name (cluster, key))
-      json_object_set_new (copy, "answer", answer_for (key, name, spares));
-  }
+  vector_foreach (copy, copies)
+    if (vector_find (spares, key, copy->key) != NULL &&
+        view_has_name (cluster, copy->key))
+      add_answer (copy, cluster_entry (cluster, copy->key)->name, spares);
 }
 
 /* ----------------------------------------------------------- the comparison */
@@ -145,10 +127,9 @@ spare_answers_add (const struct cluster *cluster, json_t *copies,
 static bool
 has_comparison (const char *name, const char *wanted)
 {
-  json_auto_t *status = volume_ask_status (name, NULL);
-  const char *found = comparison_of (status);
+  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
 
-  return found != NULL && strcmp (found, wanted) == 0;
+  return strcmp (comparison_of (&status), wanted) == 0;
 }
 
 static bool
@@ -161,38 +142,39 @@ has_compared (const struct node_state *node)
  * other in the same run.
  */
 void
-spare_answers_compare (const struct cluster *cluster, const json_t *spares)
+spare_answers_compare (const struct cluster *cluster,
+                       struct reported_spares spares)
 {
   uint64_t until_ms = clock_ms () + COMPARE_MS;
-  json_auto_t *names = json_object ();
+  AUTO (strings, names) = {};
 
-  list_foreach (spare, spares) {
-    const struct cluster_entry *entry = cluster_entry (cluster,
-                                                       typed_spare (spare).key);
+  vector_foreach (spare, spares) {
+    const struct cluster_entry *entry = cluster_entry (cluster, spare->key);
 
-    if (typed_spare (spare).waits && !entry->next.exists &&
-        entry_has_host (entry, cluster->me))
-      json_object_set_new (names, entry->name, json_true ());
+    if (spare->waits && !entry->next.exists &&
+        entry_has_host (entry, cluster->me) &&
+        !lists_has_text (names, entry->name))
+      lists_add_text (&names, "%s", entry->name);
   }
-  object_foreach (name, value, names)
-    if (has_comparison (name, "running"))
+  vector_foreach (name, names)
+    if (has_comparison (*name, "running"))
       return;
-  object_foreach (name, value, names) {
-    if (!has_comparison (name, "none"))
+  vector_foreach (name, names) {
+    if (!has_comparison (*name, "none"))
       continue;
-    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-    CLEANUP_FREE char *control = volume_control (name, conf);
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (*name);
+    CLEANUP_FREE char *control = volume_control (*name, conf);
 
     /* If the node refuses, the next run asks again. */
-    json_decref (
-      ask_quietly (control, json_pack ("{s:s}", "command", "verify")));
+    ask_quietly_typed (control, REQUEST ("verify"), NO_STRUCT);
     uint64_t now_ms = clock_ms ();
-    json_auto_t *status = AWAIT (.control = control, .is_over = has_compared,
-                                 .limit_ms = now_ms < until_ms
-                                   ? until_ms - now_ms
-                                   : 0);
+    AUTO (node_status, status) = AWAIT_typed (.control = control,
+                                              .is_over = has_compared,
+                                              .limit_ms = now_ms < until_ms
+                                                ? until_ms - now_ms
+                                                : 0);
 
-    if (node_state_of (status).is_verifying)
+    if (status.state.is_verifying)
       return;
   }
 }

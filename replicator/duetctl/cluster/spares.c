@@ -26,33 +26,34 @@ struct spare {
 
 /* ---------------------------------------------------------------- the pools */
 
-/* Adds the data files in POOL that match PATTERN to FILES, as keys. */
+/* Adds the data files in POOL that match PATTERN to FILES. */
 static void
 add_files (const struct cluster *cluster, const char *pool, const char *pattern,
-           json_t *files)
+           struct strings *files)
 {
   char folder[POOL_PATH];
-  json_auto_t *paths = files_glob (files_text (
+  AUTO (strings, paths) = files_glob_typed (files_text (
     "%s/%s", pools_data_folder (cluster->pair, pool, folder), pattern));
 
-  list_foreach (path, paths) {
-    char *file = files_text ("%s", json_string_value (path));
+  vector_foreach (path, paths) {
+    char *file = files_text ("%s", *path);
 
     if (strcmp (strrchr (file, '.'), ".duet") == 0)
       *strrchr (file, '.') = '\0';
-    json_object_set_new (files, file, json_true ());
+    if (!lists_has_text (*files, file))
+      lists_add_text (files, "%s", file);
   }
 }
 
-static json_t *
+static struct strings
 find_files (const struct cluster *cluster, const char *pattern)
 {
-  json_t *files = json_object ();
-  json_auto_t *pools = pool_list (cluster->pair);
+  struct strings files = {};
+  AUTO (strings, pools) = pool_list_typed (cluster->pair);
 
-  list_foreach (pool, pools)
-    if (!pool_health_is_down (cluster->pair, json_string_value (pool), NULL))
-      add_files (cluster, json_string_value (pool), pattern, files);
+  vector_foreach (pool, pools)
+    if (!pool_health_is_down (cluster->pair, *pool, NULL))
+      add_files (cluster, *pool, pattern, &files);
   return files;
 }
 
@@ -85,29 +86,30 @@ is_users (const struct snapshot_label *label)
 }
 
 static bool
-is_ahead_of (const struct spare *spare, const struct cluster_keeper *node)
+is_ahead_of (const struct spare *spare, uint64_t node, uint64_t counter,
+             bool is_unconfirmed)
 {
-  return node != NULL &&
-    spare_is_ahead (&spare->contents.meta,
-                    &(struct spare_keeper){ node->node,
-                                            (uint32_t) node->counter,
-                                            node->is_unconfirmed });
+  struct spare_keeper keeper = { node, (uint32_t) counter, is_unconfirmed };
+
+  return spare_is_ahead (&spare->contents.meta, &keeper);
 }
 
 bool
-spares_has_forked (const struct gen_record *record, const json_t *answer)
+spares_has_forked (const struct gen_record *record, struct strings history)
 {
   uint64_t ids[GEN_HISTORY];
   uint32_t count = 0;
 
-  list_foreach (id, typed_answer (answer).history)
-    if (count < GEN_HISTORY && json_is_string (id))
-      ids[count++] = strtoull (json_string_value (id), NULL, 16);
+  vector_foreach (id, history)
+    if (count < GEN_HISTORY)
+      ids[count++] = strtoull (*id, NULL, 16);
   return spare_has_forked (record, ids, count);
 }
 
+VECTOR (answers, const struct reported_answer *);
+
 static void
-weigh_snapshots (struct spare *spare, const json_t *answers)
+weigh_snapshots (struct spare *spare, struct answers answers)
 {
   const struct snapshot_summary *snapshots = &spare->contents.snapshots;
   char id[ID_TEXT];
@@ -118,11 +120,11 @@ weigh_snapshots (struct spare *spare, const json_t *answers)
     if (!is_users (&snapshots->kept[i]))
       continue;
     id_text (snapshots->kept[i].id, id);
-    list_foreach (answer, answers) {
-      enum typed_fate fate = typed_fate (answer, id);
+    vector_foreach (answer, answers) {
+      const char *fate = lists_get ((*answer)->fates, id);
 
-      spare->facts.is_answered &= fate != FATE_UNKNOWN;
-      is_own &= fate == FATE_MISSING;
+      spare->facts.is_answered &= fate != NULL;
+      is_own &= fate != NULL && strcmp (fate, "missing") == 0;
     }
     if (is_own) {
       spare->snapshot = &snapshots->kept[i];
@@ -133,15 +135,14 @@ weigh_snapshots (struct spare *spare, const json_t *answers)
 }
 
 static void
-weigh_blocks (struct spare *spare, const json_t *answer)
+weigh_blocks (struct spare *spare, const struct reported_answer *answer)
 {
-  list_foreach (range, typed_answer (answer).unreadable)
+  vector_foreach (range, answer->unreadable)
     if (!spare->facts.has_own_blocks &&
-        spare_may_read (&spare->contents.meta, list_number_at (range, 0),
-                        list_number_at (range, 1))) {
+        spare_may_read (&spare->contents.meta, range->offset, range->length)) {
       spare->facts.has_own_blocks = true;
-      spare->offset = list_number_at (range, 0);
-      spare->length = list_number_at (range, 1);
+      spare->offset = range->offset;
+      spare->length = range->length;
     }
 }
 
@@ -152,34 +153,33 @@ static void
 weigh_answers (const struct cluster *cluster, struct spare *spare)
 {
   struct spare_facts *facts = &spare->facts;
-  json_auto_t *answers = json_array ();
+  CLEANUP_VECTOR struct answers answers = {};
 
   vector_foreach (host, cluster_entry (cluster, spare->key)->hosts) {
-    const json_t *copy = json_object_get (
-      cluster_report_of (cluster, host->key).copies, spare->key);
-    json_t *answer = typed_copy (copy).answer;
-    const char *comparison = typed_answer (answer).comparison;
+    const struct reported_copy *copy = reported_copy (
+      cluster_report_of (cluster, host->key), spare->key);
+    const struct reported_answer *answer = &copy->answer;
+    const char *comparison = answer->comparison;
 
-    if (answer == NULL ||
-        !(node_state_of (copy).is_ready || typed_copy (copy).is_in_sync) ||
-        typed_copy (copy).serial < host->value)
+    if (!answer->exists ||
+        !(reported_state (copy).is_ready || copy->is_in_sync) ||
+        copy->serial < host->value)
       continue;
-    json_array_append (answers, answer);
-    AUTO (cluster_keeper, keeper) = cluster_keeper_take (json_incref (answer));
-    facts->has_own_writes |= is_ahead_of (spare, &keeper) ||
+    vector_add (&answers, answer);
+    facts->has_own_writes |= is_ahead_of (spare, answer->node, answer->counter,
+                                          answer->is_unconfirmed) ||
       (facts->kind == SPARE_INCOMING &&
-       spare_misses_promotion (&spare->contents.meta.record,
-                               typed_answer (answer).forced)) ||
-      spares_has_forked (&spare->contents.meta.record, answer);
+       spare_misses_promotion (&spare->contents.meta.record, answer->forced)) ||
+      spares_has_forked (&spare->contents.meta.record, answer->history);
     weigh_blocks (spare, answer);
     if (strcmp (comparison, "different") == 0)
       facts->comparison = SPARE_DIFFERENT;
     else if (strcmp (comparison, "equal") == 0 &&
              facts->comparison != SPARE_DIFFERENT &&
-             view_copy (cluster, spare->key, host->key) != NULL)
+             view_copy (cluster, spare->key, host->key)->exists)
       facts->comparison = SPARE_EQUAL;
   }
-  facts->is_answered = json_array_size (answers) >=
+  facts->is_answered = answers.count >=
     (facts->has_two_copies ? CONF_NODES : 1);
   weigh_snapshots (spare, answers);
 }
@@ -236,7 +236,9 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
   facts->lacks_source = lacks_source (cluster, spare->key);
   if (facts->has_metadata) {
     facts->has_own_writes = (facts->kind == SPARE_SUPERSEDED &&
-                             is_ahead_of (spare, keeper)) ||
+                             keeper != NULL &&
+                             is_ahead_of (spare, keeper->node, keeper->counter,
+                                          keeper->is_unconfirmed)) ||
       files_exists (files_text ("%s" COPY_NEWER, spare->file));
     weigh_answers (cluster, spare);
   }
@@ -248,10 +250,12 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
 void
 spares_collect (struct cluster *cluster)
 {
-  json_auto_t *files = find_spares (cluster);
+  AUTO (strings, files) = find_spares (cluster);
   struct spare spare;
 
-  object_foreach (file, value, files) {
+  vector_foreach (one, files) {
+    const char *file = *one;
+
     if (!parse_name (file, &spare))
       continue;
     bool is_incoming = spare.facts.kind == SPARE_INCOMING;
@@ -264,7 +268,7 @@ spares_collect (struct cluster *cluster)
     enum spare_verdict verdict = judge (cluster, &spare, is_locked);
 
     if (verdict == SPARE_DELETE && delete_copy (NULL, file))
-      files_save (newer, NULL);
+      files_save_typed (newer, NO_STRUCT);
     /* The current copies move on, and the evidence disappears. */
     if (verdict == SPARE_OWN_WRITES && !files_exists (newer))
       files_save_text (newer, "", 0600);
@@ -303,24 +307,24 @@ static const char *const reasons[] = {
 };
 
 /* Returns the commands that take from SPARE what is missing. */
-static json_t *
+static char *
 advise (const struct spare *spare, enum spare_verdict verdict,
-        const json_t *item)
+        const struct reported_spare *item)
 {
-  const char *name = typed_spare (item).name;
+  const char *name = item->name;
 
   if (spare->facts.kind == SPARE_INCOMING && !spare->facts.has_metadata)
-    return json_string ("Its move was interrupted, so it has only a part of "
+    return format_text ("Its move was interrupted, so it has only a part of "
                         "the data");
   if (verdict == SPARE_OWN_SNAPSHOTS)
-    return json_sprintf (
+    return format_text (
       "Their number is %u.  To save the newest one as a volume, run there: "
       "nbdkit -U - duet file=%s peer=none --run 'duetctl create NEW %" PRIu64
       " --from=\"nbd+unix:///snapshot/%s?socket=$unixsocket\"'",
-      spare->own_snapshots, spare->file, typed_spare (item).size_bytes,
+      spare->own_snapshots, spare->file, item->size_bytes,
       spare->snapshot->name);
   if (verdict == SPARE_OWN_BLOCKS)
-    return json_sprintf (
+    return format_text (
       "duetctl status %s lists them.  If the first range was not written "
       "since, stop the guest, and run there: dd if=%s of=/root/blocks "
       "skip=%" PRIu64 " count=%" PRIu64 " iflag=skip_bytes,count_bytes && "
@@ -329,40 +333,38 @@ advise (const struct spare *spare, enum spare_verdict verdict,
       name, spare->file, spare->offset, spare->length, spare->offset,
       spare->length, name);
   if (verdict == SPARE_COPIES_DIFFER)
-    return json_sprintf (
+    return format_text (
       "Name the host with the right copy (after a move, the one that stayed): "
       "duetctl verify --repair --from=HOST %s.  To save the old data "
       "first, run "
       "there: %s",
       name, spares_import_command (item));
-  return json_sprintf ("To save its data as a volume, run there: %s",
-                       spares_import_command (item));
+  return format_text ("To save its data as a volume, run there: %s",
+                      spares_import_command (item));
 }
 
-static json_t *
+static struct reported_spare
 describe (const struct cluster *cluster, const struct spare *spare,
           enum spare_verdict verdict)
 {
   const struct gen_record *record = &spare->contents.meta.record;
   const struct snapshot_summary *snapshots = &spare->contents.snapshots;
-  json_t *item = copy_files_measure (spare->file);
+  struct reported_spare item = copy_files_measure (spare->file);
+  char id[ID_TEXT];
 
-  json_object_update_new (
-    item,
-    json_pack (
-      "{s:s, s:s?, s:b, s:[], s:b, s:b, s:s}", "key", spare->key, "name",
-      cluster_entry (cluster, spare->key)->exists
-        ? cluster_entry (cluster, spare->key)->name
-        : NULL,
-      "whole", record->history_count > 0 && record->data != DATA_SYNCING,
-      "snapshots", "waits", verdict < SPARE_VOLUME_GONE, "redundant",
-      verdict == SPARE_AWAITS_COPIES, "reason", reasons[verdict]));
+  item.key = lists_copy_text (spare->key);
+  item.name = lists_copy_text (cluster_entry (cluster, spare->key)->name);
+  item.reason = lists_copy_text (reasons[verdict]);
+  item.is_judged = true;
+  item.is_whole = record->history_count > 0 && record->data != DATA_SYNCING;
+  item.waits = verdict < SPARE_VOLUME_GONE;
+  item.is_redundant = verdict == SPARE_AWAITS_COPIES;
   for (uint32_t i = 0; i < snapshots->kept_count; i++)
     if (is_users (&snapshots->kept[i]))
-      json_array_append_new (typed_spare (item).snapshots,
-                             id_json (snapshots->kept[i].id));
-  if (verdict >= SPARE_VOLUME_GONE)
-    json_object_set_new (item, "advice", advise (spare, verdict, item));
+      lists_add_text (&item.snapshots, "%s",
+                      id_text (snapshots->kept[i].id, id));
+  if (!item.waits)
+    item.advice = advise (spare, verdict, &item);
   return item;
 }
 
@@ -370,10 +372,11 @@ describe (const struct cluster *cluster, const struct spare *spare,
  * missing when the volume left this host.
  */
 static void
-add_named (const struct cluster *cluster, json_t *list)
+add_named (const struct cluster *cluster, struct reported_spares *list)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_auto_t *files = find_files (cluster, "*.img");
+  AUTO (strings, files) = find_files (cluster, "*.img");
+  AUTO (strings, used) = {};
 
   if (!volumes_list (&volumes))
     return;
@@ -382,71 +385,66 @@ add_named (const struct cluster *cluster, json_t *list)
     CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
 
     if (file != NULL && !conf_is_elsewhere (volume->conf))
-      json_object_del (files, file);
+      lists_add_text (&used, "%s", file);
   }
-  object_foreach (file, value, files) {
-    char *name = files_text ("%s", basename (file));
-
-    if (!files_exists (files_text ("%s.duet", file)))
+  vector_foreach (file, files) {
+    if (lists_has_text (used, *file) ||
+        !files_exists (files_text ("%s.duet", *file)))
       continue;
-    json_t *item = copy_files_measure (file);
+    struct reported_spare item = copy_files_measure (*file);
+    char *name = lists_copy_text (basename (*file));
 
     *strrchr (name, '.') = '\0';
-    json_object_update_new (item,
-                            json_pack ("{s:s, s:s, s:s}", "key", "", "name",
-                                       name, "reason", "no volume uses it"));
-    json_array_append_new (list, item);
+    item.key = lists_copy_text ("");
+    item.name = name;
+    item.reason = lists_copy_text ("no volume uses it");
+    vector_add (list, item);
   }
 }
 
-json_t *
+struct reported_spares
 spares_describe (struct cluster *cluster)
 {
-  json_auto_t *files = find_spares (cluster);
-  json_t *list = json_array ();
+  AUTO (strings, files) = find_spares (cluster);
+  struct reported_spares list = {};
   struct spare spare;
 
-  object_foreach (file, value, files) {
-    if (!parse_name (file, &spare))
+  vector_foreach (file, files) {
+    if (!parse_name (*file, &spare))
       continue;
     enum spare_verdict verdict = judge (cluster, &spare,
                                         spare.facts.kind == SPARE_INCOMING &&
                                           copy_files_is_locked (spare.key));
 
     if (verdict != SPARE_IN_USE)
-      json_array_append_new (list, describe (cluster, &spare, verdict));
+      vector_add (&list, describe (cluster, &spare, verdict));
   }
-  add_named (cluster, list);
+  add_named (cluster, &list);
   return list;
 }
 
-json_t *
+struct reported_spares
 spares_of_cluster (const struct cluster *cluster)
 {
-  json_t *list = json_array ();
+  struct reported_spares list = {};
 
   vector_foreach (host, cluster->record.hosts)
-    list_foreach (spare, cluster_report_of (cluster, host->id).spares) {
-      json_t *item = json_copy (spare);
-
-      json_object_set_new (item, "host", json_string (host->name));
-      json_array_append_new (list, item);
-    }
+    reported_add_spares (&list, cluster_report_of (cluster, host->id)->spares,
+                         host->name);
   return list;
 }
 
 char *
-spares_format (const json_t *spare)
+spares_format (const struct reported_spare *spare)
 {
   enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
-  uint64_t now_s = (uint64_t) time (NULL),
-           then_s = typed_spare (spare).written_s;
+  uint64_t now_s = (uint64_t) time (NULL), then_s = spare->written_s;
   uint64_t age_s = now_s > then_s ? now_s - then_s : 0;
   uint64_t unit_s = age_s >= 2 * DAY ? DAY : age_s >= 2 * HOUR ? HOUR : MINUTE;
 
   return format_text ("%s:%s (%s, last written %" PRIu64 " %s ago)",
-                      typed_spare (spare).host, typed_spare (spare).file,
-                      SIZE_OF (typed_spare (spare).bytes), age_s / unit_s,
+                      spare->host, spare->file, SIZE_OF (spare->bytes),
+                      age_s / unit_s,
                       unit_s == DAY      ? "days"
                         : unit_s == HOUR ? "hours"
                                          : "min");

@@ -5,19 +5,6 @@
  * A host lists its spares in its report.  The hosts with the current copies
  * answer in their reports, and the primary's host compares these copies.  The
  * host with the spare then decides.
- *
- * A spare in a report has these keys:
- *
- *   key, name    of its volume; the key is "" if only the name is known
- *   file, bytes  its data file, and the room that all its files take
- *   size_bytes   of the data
- *   written      when the data was last changed, in seconds since 1970
- *   whole        a resync has not left it incomplete
- *   snapshots    the ids of those that have content
- *   waits        it will be deleted without a command
- *   redundant    and it may give its room to the next copy of the volume
- *   reason       why it stays
- *   advice       if this is a problem: what to do
  */
 #ifndef DUET_DUETCTL_SPARES_H
 #define DUET_DUETCTL_SPARES_H
@@ -38,8 +25,8 @@ struct copy_contents {
 
 /* Reads the files of the data FILE, which a node may use.  Prints no error. */
 bool copy_files_read (const char *file, struct copy_contents *contents);
-/* Returns the keys "file", "bytes", "size_bytes" and "written" of a spare. */
-json_t *copy_files_measure (const char *file);
+/* Returns a spare that has only FILE, with its sizes and its time. */
+struct reported_spare copy_files_measure (const char *file);
 /* Reads the data in FILE from *OFFSET on, until the clock reaches UNTIL_MS.  At
  * the end of the file, *OFFSET becomes INT64_MAX.
  */
@@ -53,28 +40,30 @@ void spares_collect (struct cluster *cluster);
 /* May the copy in FILE be deleted, whose volume KEY has left the record? */
 bool spares_may_erase (const struct cluster *cluster, const char *key,
                        const struct volume_conf *conf, const char *file);
-/* Returns this host's spares for its report.  The record may be NULL. */
-json_t *spares_describe (struct cluster *cluster);
-/* Like spare_has_forked, for the "history" in the ANSWER of another host. */
-bool spares_has_forked (const struct gen_record *record, const json_t *answer);
+/* Returns this host's spares for its report.  The record need not exist. */
+struct reported_spares spares_describe (struct cluster *cluster);
+/* Like spare_has_forked, for the ids in the HISTORY of another host. */
+bool spares_has_forked (const struct gen_record *record,
+                        struct strings history);
 /* Returns the spares in the reports of all hosts, each with its "host". */
-json_t *spares_of_cluster (const struct cluster *cluster);
+struct reported_spares spares_of_cluster (const struct cluster *cluster);
 /* Describes SPARE in a line: its host, size and age.  The caller frees it. */
-char *spares_format (const json_t *spare);
+char *spares_format (const struct reported_spare *spare);
 /* The command that makes a new volume of SPARE. */
 #define spares_import_command(spare)                                   \
   files_text ("duetctl create NEW %" PRIu64 " --from=%s --format=raw", \
-              typed_spare (spare).size_bytes, typed_spare (spare).file)
+              (spare)->size_bytes, (spare)->file)
 
 /* ---------------------------------------------------------- spare-answers.c */
 
 /* Describes this host's copy of NAME for struct spare_keeper. */
 struct cluster_keeper spare_answers_describe_keeper (const char *name);
 /* Adds "answer" to those COPIES in a report whose volumes have SPARES. */
-void spare_answers_add (const struct cluster *cluster, json_t *copies,
-                        const json_t *spares);
+void spare_answers_add (const struct cluster *cluster,
+                        struct reported_copies copies,
+                        struct reported_spares spares);
 /* Starts the next comparison for which one of SPARES waits. */
 void spare_answers_compare (const struct cluster *cluster,
-                            const json_t *spares);
+                            struct reported_spares spares);
 
 #endif /* DUET_DUETCTL_SPARES_H */

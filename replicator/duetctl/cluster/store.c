@@ -81,7 +81,7 @@ cluster_close (struct cluster *cluster)
   conf_free (cluster->pair);
   etcd_free (cluster->etcd);
   cluster_record_clear (&cluster->record);
-  json_decref (cluster->reports);
+  reports_clear (&cluster->reports);
   sync_forget_errors (cluster);
   gateway_members_clear (&cluster->members);
   counts_clear (&cluster->logins);
@@ -148,13 +148,15 @@ static void
 take_report (struct cluster *cluster, const struct gateway_key *stored,
              const char *text)
 {
-  json_auto_t *value = json_loads (text, 0, NULL);
-  json_t *report = report_pack_decode (value);
+  struct report report = { .stamp = strtoull (stored->mod_revision, NULL, 10) };
 
-  if (strcmp (typed_report (value).host, cluster->me) == 0)
+  if (!report_pack_decode (text, &report)) {
+    report_clear (&report);
+    return;
+  }
+  if (strcmp (report.host, cluster->me) == 0)
     snprintf (cluster->lease, GATEWAY_NUMBER, "%s", stored->lease);
-  set_number (report, "stamp", strtoull (stored->mod_revision, NULL, 10));
-  json_object_set_new (cluster->reports, typed_report (value).host, report);
+  vector_add (&cluster->reports, report);
 }
 
 /* Reads the keys from FIRST on.  The record is the last one. */
@@ -172,9 +174,9 @@ read_unchecked (struct cluster *cluster, const char *first)
   /* No caller may act on an edit that was not stored. */
   cluster_record_clear (&cluster->record);
   cluster->reads++;
-  json_decref (cluster->reports);
+  reports_clear (&cluster->reports);
   cluster->lease[0] = '\0';
-  cluster->reports = json_object ();
+
   vector_foreach (stored, answer.keys) {
     CLEANUP_FREE char *text = gateway_decode (stored->value);
 
@@ -333,12 +335,25 @@ renew_report (const struct cluster *cluster, const struct gateway_key *put)
     etcd_renew_lease (cluster->etcd, put->lease);
 }
 
-bool
-cluster_report (struct cluster *cluster, json_t *report)
+void
+cluster_note_report (struct cluster *cluster, const struct report *report)
 {
-  json_auto_t *packed = report_pack_encode (report, cluster->record.hosts,
-                                            cluster->reports);
-  CLEANUP_FREE char *text = json_dumps (packed, JSON_COMPACT);
+  struct report *own = vector_find (cluster->reports, host, cluster->me);
+
+  if (own == NULL) {
+    vector_add (&cluster->reports, (struct report){});
+    own = &cluster->reports.at[cluster->reports.count - 1];
+  }
+  report_set (own, report);
+  own->was_packed = report->was_packed;
+  own->stamp = 0;
+}
+
+bool
+cluster_report (struct cluster *cluster, struct report *report)
+{
+  CLEANUP_FREE char *text = report_pack_encode (report, cluster->record.hosts,
+                                                cluster->reports);
   CLEANUP_FREE char *key = gateway_encode (
     files_text (FOLDER "%s", cluster->me));
   CLEANUP_FREE char *value = gateway_encode (text);
@@ -349,7 +364,7 @@ cluster_report (struct cluster *cluster, json_t *report)
   AUTO (gateway_answer, granted) = {};
   AUTO (gateway_answer, unused) = {};
 
-  json_object_set (cluster->reports, cluster->me, report);
+  cluster_note_report (cluster, report);
   if (renew_report (cluster, &put))
     return true;
   put.lease = granted.lease;

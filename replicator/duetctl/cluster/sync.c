@@ -200,9 +200,9 @@ leave_staying_copy (const char *name)
 
   if (conf == NULL || conf_is_elsewhere (conf) || !must_leave_files (conf))
     return true;
-  json_auto_t *status = volume_ask_status (name, conf);
+  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
 
-  if (node_state_of (status).is_in_charge)
+  if (status.state.is_in_charge)
     return true;
   return sync_write_task (name) && units_halt_node (name) &&
     left_files_note (name, conf, true);
@@ -263,12 +263,12 @@ check_place (const struct own *own)
 static bool
 confirm_only_copy (const struct own *own)
 {
-  json_auto_t *status = volume_ask_status (own->name, NULL);
+  AUTO (node_status, status) = volume_ask_status_typed (own->name, NULL);
   struct gen_record meta;
   bool is_complete = metadata_read (NULL, own->file, &meta) &&
     meta.data == DATA_CURRENT;
 
-  if (!place_needs_promotion (node_state_of (status).is_ready, is_complete))
+  if (!place_needs_promotion (status.state.is_ready, is_complete))
     return true;
   return ask_volume_promote (own->name);
 }
@@ -467,7 +467,7 @@ follow_volume (struct cluster *cluster, const char *key)
     return carry_out (&own, is_adopted ? steps | PLACE_CONFIGURE : steps);
   /* An interrupted move may have paused the link. */
   if (strcmp (entry->next.from, cluster->me) == 0)
-    json_decref (ask_volume (name, json_pack ("{s:s}", "command", "resume")));
+    ask_volume_typed (name, REQUEST ("resume"), NO_STRUCT);
   /* Another host may have renamed or moved the volume meanwhile. */
   return cluster_update (cluster, cancel_change, &own);
 }
@@ -820,28 +820,20 @@ static bool
 delete_snapshots (const char *name,
                   bool (*complete) (const struct node_state *))
 {
-  json_auto_t *list = ask_volume (name,
-                                  json_pack ("{s:s}", "command", "snapshots"));
-  bool done = list != NULL;
+  AUTO (snapshot_list, list) = {};
+  bool done = ask_volume_typed (name, REQUEST ("snapshots"),
+                                AS (snapshot_list, &list));
 
-  list_foreach (one, listed_snapshots (list))
-    if (strncmp (listed_snapshot (one).name, MOVE_SNAPSHOT,
-                 strlen (MOVE_SNAPSHOT)) == 0) {
-      json_auto_t *answer = ask_volume (
-        name,
-        schema_render (
-          AS (node_request,
-              snapshot_request ("delete", listed_snapshot (one).id))));
-
-      done &= answer != NULL;
-    }
+  vector_foreach (one, list.items)
+    if (strncmp (one->name, MOVE_SNAPSHOT, strlen (MOVE_SNAPSHOT)) == 0)
+      done &= ask_volume_typed (name, snapshot_request ("delete", one->id),
+                                NO_STRUCT);
   if (!done)
     return false;
   /* The list has the peer's snapshots only while the peer is connected. */
-  json_auto_t *status = volume_ask_status (name, NULL);
-  struct node_state node = node_state_of (status);
+  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
 
-  return complete (&node);
+  return complete (&status.state);
 }
 
 /* A volume whose copies are complete, with the id in its metadata. */
@@ -890,15 +882,16 @@ complete_volumes (struct cluster *cluster)
         cluster_skips (cluster, entry->key))
       continue;
     uint64_t now_ms = clock_ms ();
-    json_auto_t *status = AWAIT (.volume = name, .is_over = complete,
+    AUTO (node_status,
+          status) = AWAIT_typed (.volume = name, .is_over = complete,
                                  .limit_ms = entry->has_id || now_ms > until_ms
                                    ? 0
                                    : until_ms - now_ms);
-    struct node_state node = node_state_of (status);
+    struct node_state node = status.state;
     struct completion seen = { .serial = entry->serial };
 
     snprintf (seen.key, ID_TEXT, "%s", entry->key);
-    snprintf (seen.id, ID_TEXT, "%s", node_details_of (status).volume_id);
+    snprintf (seen.id, ID_TEXT, "%s", status.volume_id);
     if (complete (&node) && seen.id[0] != '\0' &&
         strcmp (entry->hosts.at[0].key, cluster->me) == 0 &&
         delete_snapshots (name, complete))
@@ -909,7 +902,7 @@ complete_volumes (struct cluster *cluster)
 }
 
 bool
-sync_host_typed (struct cluster *cluster)
+sync_host (struct cluster *cluster)
 {
   CLEANUP_CLOSE int lock = sync_lock ();
 
@@ -926,20 +919,12 @@ sync_host_typed (struct cluster *cluster)
   return cluster->record.exists && report_send (cluster);
 }
 
-json_t *
-sync_host (struct cluster *cluster)
-{
-  return sync_host_typed (cluster)
-    ? schema_render (AS (pairs, &cluster->errors))
-    : NULL;
-}
-
 bool
 sync_changes (struct cluster *cluster, const char *key)
 {
   if (key[0] != '\0')
     lists_add_text (&cluster->changed, "%s", key);
-  bool good = sync_host_typed (cluster);
+  bool good = sync_host (cluster);
 
   strings_clear (&cluster->changed);
   return good;
@@ -950,7 +935,7 @@ sync_finish (const char *name)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
-  if (!cluster_open (&cluster) || !sync_host_typed (&cluster))
+  if (!cluster_open (&cluster) || !sync_host (&cluster))
     return EXIT_UNREACHABLE;
   vector_foreach (error, cluster.errors)
     complain ("%s", error->value);

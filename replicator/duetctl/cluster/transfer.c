@@ -123,7 +123,7 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
   /* Release 0.8 would leave the file behind when it renames the copy. */
   transfer->sends_sums =
     version_number (
-      cluster_report_of (cluster, view_host (cluster, change->to)).version) >=
+      cluster_report_of (cluster, view_host (cluster, change->to))->version) >=
     version_number ("0.9.0");
   transfer->began_ms = transfer->shown_ms = clock_ms ();
   if (conf_find (conf, "resync-rate") != NULL)

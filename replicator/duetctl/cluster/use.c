@@ -9,6 +9,7 @@
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/take.h"
 #include "exportname.h"
+#include "health/node-findings.h"
 
 enum { SERVE_MS = 20000, PROBLEM_MS = 2000, POLL_MS = 100 };
 
@@ -28,7 +29,7 @@ catch_up (void)
     calls_confirm_names (&cluster);
   else if (!schema_equal (AS (cluster_record, &stored),
                           AS (cluster_record, &cluster.record)))
-    sync_host_typed (&cluster);
+    sync_host (&cluster);
   else
     known_names_save (&cluster.record);
   fflush (stdout);
@@ -36,33 +37,35 @@ catch_up (void)
 }
 
 /* Just after a host was fenced, its peer still reports that it is in sync. */
-static json_t *
+static struct node_status
 read_status (const char *name, bool doubts_peer)
 {
-  json_auto_t *status = find_node_status (name);
+  struct node_status status = find_node_status_typed (name);
 
-  if (!doubts_peer || !node_state_of (status).is_in_sync)
-    return json_incref (status);
-
+  if (!doubts_peer || !status.state.is_in_sync)
+    return status;
+  node_status_clear (&status);
   CLEANUP_FREE char *path = find_node_current (name, (char[CONF_VOLUME]){ "" });
-  return path != NULL ? present_status (path, &(int){ 0 }) : NULL;
+
+  return path != NULL ? present_status_typed (path, &(int){ 0 })
+                      : node_status_none ();
 }
 
-static json_t *
-await_server (const char *name, bool doubts_peer)
+static bool
+await_server (const char *name, bool doubts_peer, struct node_status *status)
 {
   for (uint64_t began_ms = clock_ms ();; run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = read_status (name, doubts_peer);
+    node_status_clear (status);
+    *status = read_status (name, doubts_peer);
     uint64_t waited_ms = clock_ms () - began_ms;
 
-    if (node_state_of (status).is_in_sync ||
-        (node_state_of (status).is_ready && waited_ms > PROBLEM_MS))
-      return json_incref (status);
+    if (status->state.is_in_sync ||
+        (status->state.is_ready && waited_ms > PROBLEM_MS))
+      return true;
     if (waited_ms > SERVE_MS)
       return fail_with (
-        NULL, "%s: no host serves this volume: %s.  See: duetctl list", name,
-        status != NULL ? node_details_of (status).reason
-                       : "its nodes do not answer");
+        false, "%s: no host serves this volume: %s.  See: duetctl list", name,
+        status->exists ? status->reason_text : "its nodes do not answer");
   }
 }
 
@@ -102,16 +105,7 @@ use_confirm_name (const char *name)
 }
 
 int
-use_confirm_names (const json_t *json)
-{
-  AUTO (strings, names) = {};
-
-  schema_parse (AS (strings, &names), json);
-  return use_confirm_names_typed (names);
-}
-
-int
-use_confirm_names_typed (struct strings names)
+use_confirm_names (struct strings names)
 {
   /* Only root can read the keys for etcd. */
   bool must_read = geteuid () == 0;
@@ -139,17 +133,22 @@ use_volume (const struct takeover_request *request, const char *name,
 
   if (status != EXIT_OK)
     return status;
-  json_auto_t *node = await_server (name, request->other != OTHER_ONLINE);
-  json_auto_t *problems = node != NULL ? findings_json_of_node (node) : NULL;
+  AUTO (node_status, node) = {};
 
-  status = node != NULL ? prepare (request, name) : EXIT_REFUSED;
+  status = await_server (name, request->other != OTHER_ONLINE, &node)
+    ? prepare (request, name)
+    : EXIT_REFUSED;
   if (status == EXIT_OK && !request->dry_run &&
       !files_exists (files_text (PROXY_SOCKET, name)) &&
       !units_start_proxy (name))
     status = EXIT_REFUSED;
-  if (status == EXIT_OK && result != NULL)
-    schema_take (AS (takeover_result, result),
-                 json_pack ("{s:s, s:O, s:O}", "action", "none", "status", node,
-                            "problems", problems));
-  return status;
+  if (status != EXIT_OK || result == NULL)
+    return status;
+  CLEANUP_FINDINGS struct findings findings = node_findings_list (&node);
+
+  takeover_result_set (
+    result,
+    &(struct takeover_result){
+      .exists = true, .action = "none", .status = node, .problems = findings });
+  return EXIT_OK;
 }

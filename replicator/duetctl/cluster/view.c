@@ -5,7 +5,6 @@
  */
 #include "cluster.h"
 #include "duetctl/host/maintenance.h"
-#include "queue-record.h"
 
 enum { START_MS = 30000 }; /* for a new node to connect */
 
@@ -78,15 +77,14 @@ view_find_volume (const struct cluster *cluster, const char *name,
   return false;
 }
 
-json_t *
+const struct reported_copy *
 view_copy (const struct cluster *cluster, const char *key, const char *host)
 {
-  const json_t *report = json_object_get (cluster->reports, host);
-  json_t *copy = json_object_get (typed_report (report).copies, key);
+  static const struct reported_copy none;
+  const struct reported_copy *copy = reported_copy (
+    cluster_report_of (cluster, host), key);
 
-  return typed_copy (copy).serial == cluster_entry (cluster, key)->serial
-    ? copy
-    : NULL;
+  return copy->serial == cluster_entry (cluster, key)->serial ? copy : &none;
 }
 
 uint64_t
@@ -128,33 +126,33 @@ view_new_volume (const struct cluster *cluster, const char *name,
   };
 
   for (int i = 0; i < cluster->view.host_count; i++) {
-    const json_t *report = json_object_get (cluster->reports,
-                                            view_host (cluster, i));
+    const struct report *report = cluster_report_of (cluster,
+                                                     view_host (cluster, i));
 
-    volume.is_blocked[i] = has_key (typed_report (report).other_data,
-                                    files_text ("%s/%s", pool, name));
+    volume.is_blocked[i] = flags_is_set (report->other_data,
+                                         files_text ("%s/%s", pool, name));
   }
   return volume;
 }
 
 static void
-add_copy (struct place_volume *volume, int host, const json_t *copy)
+add_copy (struct place_volume *volume, int host,
+          const struct reported_copy *copy)
 {
-  struct node_state node = node_state_of (copy);
-  struct typed_copy report = typed_copy (copy);
+  struct node_state node = reported_state (copy);
 
-  volume->bytes[host] = report.bytes;
-  if (report.size_bytes > volume->size_bytes)
-    volume->size_bytes = report.size_bytes;
-  volume->is_in_use |= report.is_in_use;
+  volume->bytes[host] = copy->bytes;
+  if (copy->facts.size_bytes > volume->size_bytes)
+    volume->size_bytes = copy->facts.size_bytes;
+  volume->is_in_use |= copy->is_in_use;
   volume->is_paused |= node.is_paused;
   volume->has_direct_client |= node.direct_connections > 0;
-  volume->is_in_sync &= report.is_in_sync;
+  volume->is_in_sync &= copy->is_in_sync;
   volume->has_two_members &= node.state == STATE_PRIMARY ||
     node.state == STATE_BACKUP;
   if (node.state == STATE_SOLO && node.is_ready) {
     volume->source = host;
-    volume->alone_ms = report.alone_ms;
+    volume->alone_ms = copy->alone_ms;
   }
 }
 
@@ -178,19 +176,19 @@ describe_volume (struct cluster *cluster, const char *key)
     if (index != NO_HOST && count < CONF_NODES) {
       volume.hosts[count++] = index;
       volume.is_paused |= cluster->view.hosts[index].is_in_maintenance &&
-        node_state_of (view_copy (cluster, key, host->key)).state != STATE_SOLO;
+        reported_state (view_copy (cluster, key, host->key)).state !=
+          STATE_SOLO;
       add_copy (&volume, index, view_copy (cluster, key, host->key));
     }
   }
   for (int i = 0; i < cluster->view.host_count; i++) {
-    const json_t *report = json_object_get (cluster->reports,
-                                            view_host (cluster, i));
+    const struct report *report = cluster_report_of (cluster,
+                                                     view_host (cluster, i));
 
-    volume.is_wanted[i] = has_key (typed_report (report).guests, key);
-    list_foreach (spare, typed_report (report).spares)
-      if (strcmp (typed_spare (spare).key, key) == 0 &&
-          typed_spare (spare).is_redundant)
-        volume.spare_bytes[i] += typed_spare (spare).bytes;
+    volume.is_wanted[i] = vector_find (report->guests, key, key) != NULL;
+    vector_foreach (spare, report->spares)
+      if (strcmp (spare->key, key) == 0 && spare->is_redundant)
+        volume.spare_bytes[i] += spare->bytes;
   }
   /* Just after a change of hosts, no report has the size. */
   if (entry->is_filling && count > 0 && volume.bytes[volume.hosts[0]] == 0)
@@ -229,24 +227,23 @@ view_build (struct cluster *cluster)
   if (view->volumes == NULL)
     abort ();
   vector_foreach (recorded, cluster->record.hosts) {
-    const json_t *report = json_object_get (cluster->reports, recorded->id);
+    const struct report *report = cluster_report_of (cluster, recorded->id);
 
     if (view->host_count == HOSTS_MAX)
       break;
     struct place_host *host = &view->hosts[view->host_count++];
 
-    host->is_up = report != NULL;
+    host->is_up = report->exists;
     host->is_leaving = recorded->is_leaving;
-    host->is_in_maintenance = maintenance_has_host_typed (
+    host->is_in_maintenance = maintenance_has_host (
       &cluster->record.maintenance, recorded->name);
-    object_foreach (name, pool, typed_report (report).pools) {
-      unsigned index = view_pool_index (cluster, name);
+    vector_foreach (pool, report->pools) {
+      unsigned index = view_pool_index (cluster, pool->name);
 
-      host->is_read_only[index] = listed_pool (pool).is_read_only ||
-        typed_report (report).has_full_system_disk ||
-        typed_report (report).is_too_old;
-      host->free_bytes[index] = listed_pool (pool).free_bytes;
-      host->total_bytes[index] = index > 0 ? listed_pool (pool).total_bytes : 0;
+      host->is_read_only[index] = pool->is_read_only ||
+        report->has_full_system_disk || !report->has_version;
+      host->free_bytes[index] = pool->free_bytes;
+      host->total_bytes[index] = index > 0 ? pool->total_bytes : 0;
     }
   }
   vector_foreach (entry, cluster->record.volumes)
@@ -321,11 +318,10 @@ view_explain_refusal (const struct cluster *cluster,
     [PLACE_FULL] = "has too little room",
   };
   enum place_refusal refusal = place_check (&cluster->view, volume, host);
-  const json_t *report = json_object_get (cluster->reports,
-                                          view_host (cluster, host));
+  const struct report *report = cluster_report_of (cluster,
+                                                   view_host (cluster, host));
 
-  return refusal == PLACE_READ_ONLY &&
-      typed_report (report).has_full_system_disk
+  return refusal == PLACE_READ_ONLY && report->has_full_system_disk
     ? "has a full system disk"
     : texts[refusal];
 }

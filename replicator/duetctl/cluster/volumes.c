@@ -50,10 +50,9 @@ is_gone_everywhere (const struct cluster *cluster, const char *key,
                     uint64_t revision)
 {
   vector_foreach (host, cluster->record.hosts) {
-    const json_t *report = json_object_get (cluster->reports, host->id);
+    const struct report *report = cluster_report_of (cluster, host->id);
 
-    if (typed_report (report).revision < revision ||
-        has_key (typed_report (report).copies, key))
+    if (report->revision < revision || reported_copy (report, key)->exists)
       return false;
   }
   return true;
@@ -117,8 +116,7 @@ change_everywhere (struct cluster *cluster, struct work *work,
               "cause is fixed.",
               work->request->name);
   vector_foreach (host, cluster->record.hosts)
-    if (typed_report (json_object_get (cluster->reports, host->id)).revision <
-        revision)
+    if (cluster_report_of (cluster, host->id)->revision < revision)
       printf ("%s: %s cannot be reached.  It follows when it is back.\n",
               work->request->name, host->name);
   return true;
@@ -204,9 +202,11 @@ rename_in_cluster (struct cluster *cluster, struct work *work,
     return false;
   /* The reports were sent while the nodes restarted. */
   if (was_in_sync) {
-    json_decref (AWAIT (.volume = request->new_name, .is_on_any_host = true,
-                        .is_over = await_in_sync, .limit_ms = SERVE_MS / 6,
-                        .obeys_timeout = true));
+    AUTO (node_status,
+          last) = AWAIT_typed (.volume = request->new_name,
+                               .is_on_any_host = true, .is_over = await_in_sync,
+                               .limit_ms = SERVE_MS / 6, .obeys_timeout = true);
+
     calls_sync_all (cluster, work->key);
   }
   printf ("%s: its name is %s now\n", request->name, request->new_name);
@@ -265,13 +265,13 @@ static bool
 has_absent_host (const struct cluster *cluster, const char *pool)
 {
   vector_foreach (host, cluster->record.hosts) {
-    const json_t *report = json_object_get (cluster->reports, host->id);
-    const json_t *state = json_object_get (typed_report (report).pools, pool);
+    const struct report *report = cluster_report_of (cluster, host->id);
+    const struct pool_facts *state = vector_find (report->pools, name, pool);
 
     if (cluster->view.hosts[view_index (cluster, host->id)].is_up ||
         host->is_leaving)
       continue;
-    if (report != NULL ? listed_pool (state).is_mounted
+    if (report->exists ? state != NULL && state->is_mounted
                        : strcmp (pool, POOL_DEFAULT) == 0 ||
             pools_mount_point_on (cluster->pair, pool, host->name,
                                   (char[POOL_PATH]){ "" }))
@@ -451,17 +451,18 @@ start_volume (struct cluster *cluster, const struct work *work)
 
   if (!calls_sync_all (cluster, work->key))
     return false;
-  json_auto_t *status = AWAIT (.volume = request->name, .is_on_any_host = true,
-                               .is_over = await_usable,
-                               .limit_ms = request->timeout_ms != 0
-                                 ? AWAIT_NO_LIMIT
-                                 : SERVE_MS,
-                               .obeys_timeout = true);
-  struct node_state node = node_state_of (status);
+  AUTO (node_status, status) = AWAIT_typed (.volume = request->name,
+                                            .is_on_any_host = true,
+                                            .is_over = await_usable,
+                                            .limit_ms = request->timeout_ms != 0
+                                              ? AWAIT_NO_LIMIT
+                                              : SERVE_MS,
+                                            .obeys_timeout = true);
+  struct node_state node = status.state;
 
   if (!await_usable (&node))
     return fail_with (false, "%s: its nodes do not serve: %s.", request->name,
-                      format_get_text (status, "reason"));
+                      format_or_dash (status.reason_text));
   create_use_once (request->name);
   return true;
 }
@@ -563,11 +564,11 @@ cluster_change_volume (const struct volume_request *request)
   AUTO (cluster_record, stored) = cluster_record_load ();
 
   /* This host may have just started. */
-  if (!has_key (cluster.reports, cluster.me) ||
+  if (!cluster_has_report (&cluster, cluster.me) ||
       stored.revision + 1 < cluster.record.revision ||
       is_volume (request->name) !=
         view_find_volume (&cluster, request->name, work.key))
-    sync_host_typed (&cluster);
+    sync_host (&cluster);
   if (request->size != NULL)
     return create_in_cluster (&cluster, &work);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (request->name);

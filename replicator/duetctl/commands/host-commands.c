@@ -68,7 +68,7 @@ run_once (bool *has_new_files)
     return EXIT_OK;
   complain_collect (true);
   bool is_synced = cluster_connect (&cluster, conf_files_read_pair (), NULL) &&
-    sync_host_typed (&cluster);
+    sync_host (&cluster);
   CLEANUP_FREE char *why = complain_take_advised_typed (&advice);
 
   complain_collect (false);
@@ -155,16 +155,6 @@ follow (struct cluster *cluster, const struct cluster_record *record)
 }
 
 static bool
-reply_json (json_t *json)
-{
-  json_auto_t *own = json;
-
-  if (own != NULL)
-    terminal_show_json (own);
-  return own != NULL;
-}
-
-static bool
 show_record (void)
 {
   AUTO (cluster_record, record) = cluster_record_load ();
@@ -172,11 +162,10 @@ show_record (void)
   return record.exists ? reply (AS (cluster_record, &record)) : reply_empty ();
 }
 
-/* What this host has for a forced removal, which may find no etcd. */
-static json_t *
+static bool
 list_remains (struct cluster *cluster)
 {
-  json_t *incomplete = json_array ();
+  AUTO (request_remains, remains) = {};
   struct copy_contents contents;
 
   cluster->record = cluster_record_load ();
@@ -188,10 +177,10 @@ list_remains (struct cluster *cluster)
       continue;
     copy_files_read (file, &contents);
     if (contents.meta.record.data != DATA_CURRENT)
-      json_array_append_new (incomplete, json_string (entry->key));
+      lists_add_text (&remains.incomplete, "%s", entry->key);
   }
-  return json_pack ("{s:o, s:o}", "incomplete", incomplete, "spares",
-                    spares_describe (cluster));
+  remains.spares = spares_describe (cluster);
+  return reply (AS (request_remains, &remains));
 }
 
 static bool
@@ -205,7 +194,7 @@ describe_data (const char *volume)
 }
 
 static bool
-answer (json_t *received, const struct request *request)
+answer (const struct request *request)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   struct replacement change = { .serial = request->serial,
@@ -216,7 +205,8 @@ answer (json_t *received, const struct request *request)
   struct request_advance advance = {};
 
   if (strcmp (step, "notice") == 0) {
-    notice_receive (received);
+    notice_receive_typed (&(struct notice_request){
+      step, request->state, request->kind, request->volume, request->host });
     return reply_empty ();
   }
   if (strcmp (step, "join") == 0)
@@ -226,7 +216,7 @@ answer (json_t *received, const struct request *request)
   if (strcmp (step, "hosts") == 0) {
     AUTO (record_file, file) = record_to_file (record_stored ());
 
-    return reply_json (schema_render (AS (record_file, &file)));
+    return reply (AS (record_file, &file));
   }
   if (strcmp (step, "empty") == 0)
     return describe_data (request->volume);
@@ -237,10 +227,15 @@ answer (json_t *received, const struct request *request)
       reply (AS (request_advance, &advance));
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return false;
-  if (strcmp (step, "files") == 0)
-    return reply_json (catch_up_answer (&cluster, received));
+  if (strcmp (step, "files") == 0) {
+    AUTO (request_offer, offer) = {};
+
+    return catch_up_answer (&cluster, request, &offer)
+      ? reply (AS (request_offer, &offer))
+      : reply_empty ();
+  }
   if (strcmp (step, "remains") == 0)
-    return reply_json (list_remains (&cluster));
+    return list_remains (&cluster);
   if (strcmp (step, "scan") == 0)
     return cluster_read (&cluster) &&
       move_keeper_scan (&cluster, key, &scan.offset) &&
@@ -278,12 +273,11 @@ list_used (void)
 static int
 run_second (const struct command_line *line)
 {
-  json_auto_t *received = json_loadf (stdin, 0, NULL);
+
   AUTO (request, request) = {};
 
-  schema_parse (AS (request, &request), received);
-  return (is_given (line, OPTION_UNUSED) ? list_used ()
-                                         : answer (received, &request))
+  remote_read_input (AS (request, &request));
+  return (is_given (line, OPTION_UNUSED) ? list_used () : answer (&request))
     ? EXIT_OK
     : EXIT_REFUSED;
 }
@@ -301,27 +295,26 @@ run_host (const struct command_line *line)
     return run_second (line);
   if (!cluster_open (&cluster))
     return cluster.etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
-  json_auto_t *list = report_hosts (&cluster);
+  AUTO (view_hosts, list) = report_hosts (&cluster);
   struct silent_hosts silent = silent_hosts_find (cluster.pair);
 
-  list_foreach (host, list) {
-    const struct conf_node *node = calls_node (&cluster, text_at (host, "id"));
+  vector_foreach (host, list) {
+    const struct conf_node *node = calls_node (&cluster, host->id);
 
     if (node != NULL && silent_hosts_have (&silent, node->name))
-      json_object_set_new (host, "state", json_string ("away"));
-    json_object_set_new (
-      host, "etcd",
-      json_boolean (etcd_hosts_is_member (&cluster, text_at (host, "id"))));
+      lists_set_text (&host->state, "away");
+    host->knows_member = true;
+    host->is_member = etcd_hosts_is_member (&cluster, host->id);
   }
-  if (!commands_needs_text (line, list))
+  if (!commands_needs_text_typed (line, true, AS (view_hosts, &list)))
     return EXIT_OK;
   g_autoptr (GPtrArray) table = table_new ("HOST,STATE,COPIES,ETCD");
 
-  list_foreach (host, list)
+  vector_foreach (host, list)
     table_add_row (table,
-                   WORDS (text_at (host, "host"), text_at (host, "state"),
-                          files_text ("%" PRIu64, number_at (host, "copies")),
-                          is_true (host, "etcd") ? "member" : "-"));
+                   WORDS (host->name, host->state,
+                          files_text ("%" PRIu64, host->copies),
+                          host->is_member ? "member" : "-"));
   table_print (stdout, table, "llrl", 0);
   maintenance_print (&cluster.record.maintenance);
   return EXIT_OK;

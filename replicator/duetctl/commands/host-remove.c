@@ -39,16 +39,14 @@ is_leaving (const struct removal *removal, const char *name)
 static char *
 ask_for_name (const struct volume_conf *pair, const char *name)
 {
-  json_auto_t *request = json_pack ("{s:s}", "step", "hosts");
-
   volume_foreach_other (node, pair) {
-    json_auto_t *list = reach_has_ssh (node)
-      ? remote_send (volume_via (pair), node, WORDS ("host", "--second"),
-                     request)
-      : NULL;
-    AUTO (record_file, file) = record_file_take (json_incref (list));
+    AUTO (record_file, file) = {};
     struct record record;
 
+    if (!reach_has_ssh (node) ||
+        !request_send (pair, node, &(struct request){ .step = "hosts" },
+                       AS (record_file, &file)))
+      continue;
     record_parse (&file, &record);
     free (record.volumes);
     for (size_t i = 0; i < record.host_count; i++)
@@ -196,49 +194,36 @@ count_leaving (const struct removal *removal,
   return count;
 }
 
-struct raw_remains {
-  const char *text;
-};
-#define SELF raw_remains
-SCHEMA_DECLARE (raw_remains);
-SCHEMA_STRUCT (raw_remains, OBJECT, FIELD_SOURCE (text));
-
-/* Collects the spares of the hosts that stay, and the keys of their INCOMPLETE
- * copies.
- */
+/* Collects what the hosts that stay have. */
 static void
-ask_for_remains (const struct removal *removal, json_t *spares,
-                 json_t *incomplete)
+ask_for_remains (const struct removal *removal, struct request_remains *all)
 {
   apply_foreach (host, &removal->apply) {
+    AUTO (request_remains, remains) = {};
+
     complain_silence (true);
-    AUTO (raw_remains, raw) = {};
-    calls_ask (removal->apply.pair, host->node,
-               &(struct request){ .step = "remains" }, AS (raw_remains, &raw));
-    json_auto_t *answer = raw.text != NULL ? json_loads (raw.text, 0, NULL)
-                                           : NULL;
+    bool answers = calls_ask (removal->apply.pair, host->node,
+                              &(struct request){ .step = "remains" },
+                              AS (request_remains, &remains));
 
     complain_silence (false);
-    if (answer == NULL)
+    if (!answers)
       printf ("  NOTE: %s cannot list its superseded copies.  Look for "
               "*." COPY_SUPERSEDED " in its pools\n",
               host->node->name);
-    json_array_extend (incomplete, json_object_get (answer, "incomplete"));
-    list_foreach (spare, json_object_get (answer, "spares")) {
-      json_object_set_new (spare, "host", json_string (host->node->name));
-      json_array_append (spares, spare);
-    }
+    vector_foreach (key, remains.incomplete)
+      lists_add_text (&all->incomplete, "%s", *key);
+    reported_add_spares (&all->spares, remains.spares, host->node->name);
   }
 }
 
 static void
-show_spares (const json_t *spares, const char *key)
+show_spares (struct reported_spares spares, const char *key)
 {
-  list_foreach (spare, spares) {
+  vector_foreach (spare, spares) {
     CLEANUP_FREE char *place = spares_format (spare);
 
-    if (strcmp (typed_spare (spare).key, key) == 0 &&
-        typed_spare (spare).is_whole)
+    if (strcmp (spare->key, key) == 0 && spare->is_whole)
       printf ("    Its superseded copy %s stays.  To get that data as a new "
               "volume, run there after the removal: %s\n",
               place, spares_import_command (spare));
@@ -248,9 +233,9 @@ show_spares (const json_t *spares, const char *key)
 static void
 show_losses (const struct removal *removal, const struct cluster_record *record)
 {
-  json_auto_t *spares = json_array (), *incomplete = json_array ();
+  AUTO (request_remains, remains) = {};
 
-  ask_for_remains (removal, spares, incomplete);
+  ask_for_remains (removal, &remains);
   vector_foreach (entry, record->volumes) {
     enum place_fate fate = place_after_removal (
       entry->hosts.count, count_leaving (removal, record, entry), true);
@@ -260,7 +245,7 @@ show_losses (const struct removal *removal, const struct cluster_record *record)
       continue;
     if (fate == PLACE_FORGOTTEN)
       printf ("  FORGET %s, which has no other current copy\n", name);
-    else if (list_has_text (incomplete, entry->key))
+    else if (lists_has_text (remains.incomplete, entry->key))
       printf ("  leave %s WITHOUT SERVICE, because its remaining copy is "
               "incomplete\n",
               name);
@@ -269,7 +254,7 @@ show_losses (const struct removal *removal, const struct cluster_record *record)
         "  continue %s with its remaining copy.  If the lost one had newer "
         "writes, these are LOST\n",
         name);
-    show_spares (spares, entry->key);
+    show_spares (remains.spares, entry->key);
   }
 }
 
@@ -592,15 +577,15 @@ empty_hosts (struct removal *removal)
           has_copy (&cluster, entry->key, host->id) &&
           !move_away (removal, &cluster, entry->key, host->id))
         return fail_to_move (removal);
-  json_auto_t *spares = spares_of_cluster (&cluster);
+  AUTO (reported_spares, spares) = spares_of_cluster (&cluster);
 
-  list_foreach (spare, spares) {
+  vector_foreach (spare, spares) {
     CLEANUP_FREE char *place = spares_format (spare);
 
-    if (is_leaving (removal, typed_spare (spare).host))
+    if (is_leaving (removal, spare->host))
       printf ("The copy %s leaves the cluster with its host.  It was kept, "
               "because %s.\n",
-              place, typed_spare (spare).reason);
+              place, spare->reason);
   }
   return true;
 }

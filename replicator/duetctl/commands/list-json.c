@@ -49,8 +49,11 @@ list_hosts_json (const char *peer_via)
   if (me == -1)
     return json_array ();
   thin_status_renew ();
-  if (conf_is_cluster (pair))
-    return report_pool (pair, POOL_DEFAULT);
+  if (conf_is_cluster (pair)) {
+    AUTO (pool_hosts, hosts) = report_pool (pair, POOL_DEFAULT);
+
+    return schema_render (AS (pool_hosts, &hosts));
+  }
   space = pool_measure (NULL, POOL_DEFAULT, pair->nodes[me].name);
   return json_pack ("[o, o*]", host_json (pair->nodes[me].name, space),
                     peer != NULL ? other_host (peer_via, peer) : NULL);
@@ -77,6 +80,24 @@ list_hosts (const char *peer_via, bool json)
 
 /* ------------------------------------------------------------------ volumes */
 
+static void
+add_spares (json_t *list)
+{
+  AUTO (reported_spares, spares) = report_saved_spares ();
+
+  vector_foreach (spare, spares) {
+    json_t *volume = listed_find_volume (list, spare->name);
+
+    if (volume != NULL && spare->key[0] != '\0')
+      json_array_append_new (
+        child_at (volume, "superseded", json_array ()),
+        json_pack ("{s:s, s:s, s:o, s:o, s:b, s:s}", "host", spare->host,
+                   "file", spare->file, "bytes", number_json (spare->bytes),
+                   "written", number_json (spare->written_s), "waits",
+                   spare->waits, "reason", spare->reason));
+  }
+}
+
 /* Each object also gets the disk space of both hosts, so that it is
  * self-contained.
  */
@@ -86,7 +107,7 @@ list_show_json (const struct volume_rows *rows, const struct volumes *volumes,
 {
   json_auto_t *list = rows_json (rows);
 
-  report_add_spares (list);
+  add_spares (list);
   /* pair.conf is optional. */
   json_auto_t *hosts = is_volume (PAIR_NAME) ? list_hosts_json (peer_via)
                                              : json_array ();

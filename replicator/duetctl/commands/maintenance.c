@@ -44,12 +44,13 @@ static bool
 is_served_elsewhere (const struct service *service, const struct volume *volume)
 {
   const struct conf_node *peer = volume_other_node (volume->conf);
-  json_auto_t *status = peer != NULL && reach_has_ssh (peer)
-    ? remote_ask_quietly (volume_via (service->cluster.pair), peer,
-                          WORDS ("status", "--json", volume->name))
-    : NULL;
+  AUTO (node_status, status) = {};
 
-  return node_state_of (status).state == STATE_SOLO;
+  return peer != NULL && reach_has_ssh (peer) &&
+    remote_ask_quietly_typed (volume_via (service->cluster.pair), peer,
+                              WORDS ("status", "--json", volume->name),
+                              AS (node_status, &status)) &&
+    status.state.state == STATE_SOLO;
 }
 
 /* Without a link, the node does not know which snapshots its peer has. */
@@ -58,9 +59,10 @@ has_own_snapshots (const char *control, const struct node_state *node)
 {
   if (!node->is_connected || node->single_snapshots == 0)
     return false;
-  json_auto_t *snapshots = ask_snapshots_quietly (control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (control);
 
-  return snapshots == NULL || move_check_missing (snapshots, false) != NULL;
+  return !snapshots.exists ||
+    move_check_missing (snapshots.items, false) != NULL;
 }
 
 static bool
@@ -74,11 +76,12 @@ check_volume (const struct service *service, const struct volume *volume)
     return fail_with (
       true, "warning: %s has no peer, and stops with this host.", volume->name);
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
-  json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
+                                                        volume->conf);
 
-  if (status != NULL)
-    status = present_confirm (control, status, &(int){ 0 });
-  struct node_state node = node_state_of (status);
+  if (status.exists)
+    present_confirm_typed (control, &status, &(int){ 0 });
+  struct node_state node = status.state;
   struct gate_question question = gate_facts_of_node (GATE_MAINTENANCE, &node);
 
   if (question.other == GATE_UNKNOWN && is_served_elsewhere (service, volume))
@@ -117,21 +120,28 @@ check_host (const struct service *service, const struct volumes *volumes)
 
 /* ------------------------------------------------------------ the beginning */
 
+/* Is the node of this host in charge of VOLUME, and has a peer? */
+static bool
+has_role (const struct volume *volume)
+{
+  if (!has_copy_here (volume) || volume->conf->node_count == 1)
+    return false;
+  AUTO (node_status, node) = volume_ask_status_typed (volume->name,
+                                                      volume->conf);
+
+  return node.state.is_in_charge;
+}
+
 static bool
 move_primary (const struct volume *volume, bool end_plain)
 {
-  json_auto_t *node = has_copy_here (volume)
-    ? volume_ask_status (volume->name, volume->conf)
-    : NULL;
-  int status;
-
-  if (!node_state_of (node).is_in_charge || volume->conf->node_count == 1)
+  if (!has_role (volume))
     return true;
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
 
   complain_about (volume->name);
-  json_decref (
-    ask_check_answer (switchover_ask (control, "peer", end_plain), &status));
+  int status = ask_check_answer_typed (
+    switchover_ask_typed (control, "peer", end_plain, NULL));
   complain_about (NULL);
   if (status == EXIT_OK)
     printf ("%s: %s serves it now\n", volume->name,
@@ -145,11 +155,7 @@ move_primary (const struct volume *volume, bool end_plain)
 static bool
 has_given_up_role (const struct volume *volume)
 {
-  json_auto_t *node = has_copy_here (volume) && volume->conf->node_count > 1
-    ? volume_ask_status (volume->name, volume->conf)
-    : NULL;
-
-  return !node_state_of (node).is_in_charge ||
+  return !has_role (volume) ||
     fail_with (false, "%s: this host serves it again.", volume->name);
 }
 
@@ -183,8 +189,7 @@ begin_here (struct service *service, const struct command_line *line)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   const char *me = service->me->name;
-  bool is_renewed = maintenance_has_host_typed (&service->state, me),
-       good = true;
+  bool is_renewed = maintenance_has_host (&service->state, me), good = true;
 
   /* The other host may be back, and its timer may not have run yet. */
   if (!is_renewed && maintenance_is_active (&service->state))
@@ -277,7 +282,7 @@ reload (struct service *service)
   if (is_cluster)
     maintenance_set (&service->state, &service->cluster.record.maintenance);
   else
-    service->state = maintenance_load_typed ();
+    service->state = maintenance_load ();
   return true;
 }
 

@@ -60,7 +60,7 @@ describe (const struct volume_conf *pair, const char *pool,
   int me = conf_this_node (pair, host);
 
   if (row.is_of_cluster) {
-    row.hosts = pool_hosts_take (report_pool (pair, pool));
+    row.hosts = report_pool (pair, pool);
     return row;
   }
   vector_add (

@@ -33,16 +33,18 @@ struct work {
 static bool
 check_losses (const struct work *work)
 {
-  json_auto_t *losses = pool_copies_find_losses (
-    work->pair, work->pool, &work->progress, work->will_read);
+  AUTO (pairs, losses) = {};
   CLEANUP_FREE char *names = NULL;
   bool is_confirmed = true;
 
-  object_foreach (name, text, losses) {
+  if (!pool_copies_find_losses (work->pair, work->pool, &work->progress,
+                                work->will_read, &losses))
+    return false;
+  vector_foreach (loss, losses) {
+    const char *name = loss->key;
     format_append (&names, "%s%s", names != NULL ? "," : "", name);
     if (!lists_has_text (work->progress.lose, name))
-      is_confirmed = fail_with (false, "%s: %s.", name,
-                                json_string_value (text));
+      is_confirmed = fail_with (false, "%s: %s.", name, loss->value);
   }
   if (!is_confirmed)
     complain ("pool %s: its disk cannot be replaced now.  Start the other "
@@ -50,7 +52,7 @@ check_losses (const struct work *work)
               "To give that data up instead, run: duetctl pool replace %s "
               "--lose=%s",
               work->pool, work->pool, names);
-  return losses != NULL && is_confirmed;
+  return is_confirmed;
 }
 
 /* The peers need a moment to continue alone. */
@@ -74,7 +76,7 @@ start_nodes (struct work *work)
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
   if (cluster_exists () && cluster_open (&cluster))
-    sync_host_typed (&cluster);
+    sync_host (&cluster);
   volumes_free (&work->volumes);
   work->volumes = (struct volumes){ .count = 0 };
   if (pool_copies_list (work->pair, work->pool, work->mount, &work->volumes) &&
@@ -170,18 +172,17 @@ static bool
 note_copies (struct work *work)
 {
   struct pool_replacement *progress = &work->progress;
-  json_auto_t *copies = pool_copies_describe (work->pair, work->pool);
+  AUTO (pool_copies, copies) = {};
 
-  object_foreach (name, one, copies) {
-    struct pool_copy copy = pool_copies_parse (one);
-
-    if (copy.node != NULL && !lists_has_text (progress->old_nodes, copy.node))
-      lists_add_text (&progress->old_nodes, "%s", copy.node);
-    if (copy.generation != NULL)
-      lists_set (&progress->generations, name,
-                 json_string_value (copy.generation));
+  if (!pool_copies_describe (work->pair, work->pool, &copies))
+    return false;
+  vector_foreach (copy, copies) {
+    if (copy->has_metadata && !lists_has_text (progress->old_nodes, copy->node))
+      lists_add_text (&progress->old_nodes, "%s", copy->node);
+    if (copy->generation != NULL)
+      lists_set (&progress->generations, copy->name, copy->generation);
   }
-  return copies != NULL;
+  return true;
 }
 
 /* The check is repeated, because a peer may have failed just after it. */
@@ -226,8 +227,7 @@ renew_report (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
-  if (cluster_exists () && cluster_open (&cluster) &&
-      sync_host_typed (&cluster))
+  if (cluster_exists () && cluster_open (&cluster) && sync_host (&cluster))
     report_publish (&cluster);
 }
 
@@ -279,13 +279,12 @@ refill (struct work *work)
 
 /* A mount of the new disk starts its nodes, so it may have copies already. */
 static bool
-has_old_copy (const struct work *work, json_t *copies)
+has_old_copy (const struct work *work, struct pool_copies copies)
 {
-  object_foreach (name, one, copies) {
-    struct pool_copy copy = pool_copies_parse (one);
-    bool is_old = work->progress.has_begun ? copy.node != NULL &&
-        lists_has_text (work->progress.old_nodes, copy.node)
-                                           : !copy.is_blank;
+  vector_foreach (copy, copies) {
+    bool is_old = work->progress.has_begun ? copy->has_metadata &&
+        lists_has_text (work->progress.old_nodes, copy->node)
+                                           : !copy->is_blank;
 
     if (is_old)
       return true;
@@ -301,9 +300,9 @@ replace (struct work *work)
 
   if (!pool_health_check_typed (work->pair, pools, &probe))
     return EXIT_REFUSED;
-  json_auto_t *copies = pool_copies_describe (work->pair, work->pool);
+  AUTO (pool_copies, copies) = {};
 
-  if (copies == NULL)
+  if (!pool_copies_describe (work->pair, work->pool, &copies))
     return EXIT_REFUSED;
   return pool_may_be_new (&probe, work->progress.has_begun) &&
       !has_old_copy (work, copies)
@@ -341,11 +340,12 @@ run_pool_replace (const struct command_line *line)
                       "pool %s: %s has no such pool.  See: duetctl pool list",
                       work.pool, pair->path);
   if (is_given (line, OPTION_SECOND)) {
-    json_auto_t *copies = pool_copies_describe (pair, work.pool);
+    AUTO (pool_copies, copies) = {};
 
-    if (copies != NULL)
-      terminal_show_json (copies);
-    return copies != NULL ? EXIT_OK : EXIT_REFUSED;
+    if (!pool_copies_describe (pair, work.pool, &copies))
+      return EXIT_REFUSED;
+    terminal_show_json_typed (AS (pool_copies, &copies));
+    return EXIT_OK;
   }
   setlinebuf (stdout);
   run_set_timeout (line->timeout_ms);

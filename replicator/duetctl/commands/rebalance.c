@@ -18,42 +18,35 @@ enum { POLL_MS = 2000, SHOW_MS = 10000, UNDO_MS = 60000 };
 /* ---------------------------------------------------------------- the queue */
 
 static void
-show_queued_move (GPtrArray *rows, const json_t *move)
+show_queued_move (GPtrArray *rows, const struct queue_row *move)
 {
   GPtrArray *row = table_new_row (rows);
 
-  table_add (row, "%s", text_at (move, "volume"));
-  table_add (row, "%s", text_at (move, "from"));
-  table_add (row, "%s", text_at (move, "to"));
-  table_add (row, "%s", SIZE_AT (move, "total_bytes"));
-  if (is_true (move, "running"))
-    table_add (row, "runs: %s are sent", SIZE_AT (move, "done_bytes"));
+  table_add (row, "%s", move->volume);
+  table_add (row, "%s", move->from);
+  table_add (row, "%s", move->to);
+  table_add (row, "%s", SIZE_OF (move->total_bytes));
+  if (move->runs)
+    table_add (row, "runs: %s are sent", SIZE_OF (move->done_bytes));
   else
-    table_add (row, "waits: %s%s%s", text_at (move, "waits"),
-               text_is (move, "error", "") ? "" : "; the last attempt: ",
-               text_at (move, "error"));
+    table_add (
+      row, "waits: %s%s%s", move->waits,
+      move->error[0] == '\0' ? "" : "; the last attempt: ", move->error);
 }
 
 static void
-show_failures (const json_t *queue)
-{
-  list_foreach (move, json_object_get (queue, "failed"))
-    printf ("%s: its move from %s to %s was given up, because %s\n",
-            text_at (move, "volume"), text_at (move, "from"),
-            text_at (move, "to"), text_at (move, "error"));
-}
-
-static void
-show_queue (const json_t *queue)
+show_queue (const struct queue_status *queue)
 {
   g_autoptr (GPtrArray) rows = table_new ("VOLUME,FROM,TO,SIZE,STATE");
 
-  printf ("rebalance: %s\n", text_at (queue, "text"));
-  list_foreach (move, json_object_get (queue, "moves"))
+  printf ("rebalance: %s\n", queue->text);
+  vector_foreach (move, queue->moves)
     show_queued_move (rows, move);
-  if (rows->len > 1)
+  if (queue->moves.count > 0)
     table_print (stdout, rows, "lllrl", 0);
-  show_failures (queue);
+  vector_foreach (move, queue->failed)
+    printf ("%s: its move from %s to %s was given up, because %s\n",
+            move->volume, move->from, move->to, move->error);
 }
 
 /* Each poll connects anew, because a change of hosts can replace etcd. */
@@ -91,7 +84,7 @@ follow_queue (struct cluster *cluster, const struct command_line *line)
 {
   uint64_t id = cluster->record.queue.id;
   uint64_t began_ms = clock_ms (), shown_ms = 0;
-  json_auto_t *shown = NULL;
+  CLEANUP_FREE char *shown = NULL;
 
   while (
     !cluster->record.exists ||
@@ -100,25 +93,25 @@ follow_queue (struct cluster *cluster, const struct command_line *line)
       return fail_with (EXIT_TIMEOUT,
                         "the queue has not finished yet, and "
                         "continues: duetctl rebalance status");
-    json_auto_t *queue = queue_view_describe (cluster);
-    json_auto_t *text = json_string (
-      queue != NULL ? text_at (queue, "text")
-                    : "waiting, because etcd does not answer");
+    AUTO (queue_status, queue) = queue_view_describe (cluster);
+    const char *text = queue.exists ? queue.text
+                                    : "waiting, because etcd does not answer";
 
-    if (!is_given (line, OPTION_JSON) && !json_equal (text, shown) &&
-        (shown == NULL || clock_ms () - shown_ms >= SHOW_MS)) {
-      printf ("rebalance: %s\n", json_string_value (text));
-      json_decref (shown);
-      shown = json_incref (text);
+    if (!is_given (line, OPTION_JSON) &&
+        (shown == NULL ||
+         (strcmp (text, shown) != 0 && clock_ms () - shown_ms >= SHOW_MS))) {
+      printf ("rebalance: %s\n", text);
+      free (shown);
+      shown = format_text ("%s", text);
       shown_ms = clock_ms ();
     }
     run_sleep_ms (POLL_MS);
     reopen (cluster);
   }
-  json_auto_t *queue = queue_view_describe (cluster);
+  AUTO (queue_status, queue) = queue_view_describe (cluster);
 
-  if (commands_needs_text (line, queue))
-    show_queue (queue);
+  if (commands_needs_text_typed (line, queue.exists, AS (queue_status, &queue)))
+    show_queue (&queue);
   return judge_end (cluster, id);
 }
 
@@ -130,14 +123,15 @@ run_rebalance_status (const struct command_line *line)
   setlinebuf (stdout);
   if (!cluster_open (&cluster))
     return fail_to_open (&cluster);
-  json_auto_t *queue = queue_view_describe (&cluster);
+  AUTO (queue_status, queue) = queue_view_describe (&cluster);
 
-  if (queue == NULL)
+  if (!queue.exists)
     puts (is_given (line, OPTION_JSON) ? "null" : "No plan was queued so far.");
   else if (is_given (line, OPTION_WAIT))
     return follow_queue (&cluster, line);
-  else if (commands_needs_text (line, queue))
-    show_queue (queue);
+  else if (commands_needs_text_typed (line, queue.exists,
+                                      AS (queue_status, &queue)))
+    show_queue (&queue);
   return EXIT_OK;
 }
 
@@ -152,9 +146,9 @@ run_rebalance_pause (const struct command_line *line)
   if (!queue_edit_pause (&cluster, pauses))
     return EXIT_REFUSED;
   report_publish (&cluster);
-  json_auto_t *queue = queue_view_describe (&cluster);
+  AUTO (queue_status, queue) = queue_view_describe (&cluster);
 
-  show_queue (queue);
+  show_queue (&queue);
   if (pauses)
     puts ("A move that runs is completed.  To continue, run: duetctl rebalance "
           "resume");
@@ -168,7 +162,7 @@ find_sending (const struct cluster *cluster, struct queued_moves moves)
   vector_foreach (move, moves) {
     const struct cluster_entry *entry = cluster_entry (cluster, move->key);
 
-    if (move->began_s != 0 && has_key (cluster->reports, move->from) &&
+    if (move->began_s != 0 && cluster_has_report (cluster, move->from) &&
         strcmp (entry->next.owner, move->from) == 0)
       return entry->name;
   }
@@ -226,10 +220,10 @@ static bool
 read_selection (const struct cluster *cluster, const struct command_line *line,
                 struct selection *selection)
 {
-  json_auto_t *pools = pool_list (cluster->pair);
+  AUTO (strings, pools) = pool_list_typed (cluster->pair);
 
   *selection = (struct selection){ .pool = line->options[OPTION_POOL] };
-  if (selection->pool != NULL && !list_has_text (pools, selection->pool))
+  if (selection->pool != NULL && !lists_has_text (pools, selection->pool))
     return fail_with (false, "%s: there is no such pool: duetctl pool list.",
                       selection->pool);
   if (!is_given (line, OPTION_FROM))
@@ -308,19 +302,19 @@ add_room (GPtrArray *row, const struct place_host *host, unsigned pool)
 static void
 show_room (const struct cluster *cluster, const struct place_view *before)
 {
-  json_auto_t *pools = pool_list (cluster->pair);
+  AUTO (strings, pools) = pool_list_typed (cluster->pair);
   g_autoptr (GPtrArray) rows = table_new ("HOST,POOL,FREE NOW,FREE AFTERWARDS");
 
-  list_foreach (name, pools)
+  vector_foreach (name, pools)
     for (int i = 0; i < before->host_count; i++) {
-      unsigned pool = view_pool_index (cluster, json_string_value (name));
+      unsigned pool = view_pool_index (cluster, *name);
 
       if (before->hosts[i].total_bytes[pool] == 0)
         continue;
       GPtrArray *row = table_new_row (rows);
 
       table_add (row, "%s", view_name (cluster, i));
-      table_add (row, "%s", json_string_value (name));
+      table_add (row, "%s", *name);
       add_room (row, &before->hosts[i], pool);
       add_room (row, &cluster->view.hosts[i], pool);
     }
@@ -427,20 +421,19 @@ static bool
 check_no_spares (const struct cluster *cluster,
                  const struct selection *selection)
 {
-  const json_t *report = json_object_get (cluster->reports, selection->host);
+  const struct report *report = cluster_report_of (cluster, selection->host);
   const char *name = cluster_host_name (cluster, selection->host);
   bool good = true;
 
-  list_foreach (one, typed_report (report).spares) {
-    struct typed_spare spare = typed_spare (one);
-    const struct cluster_entry *entry = cluster_entry (cluster, spare.key);
+  vector_foreach (spare, report->spares) {
+    const struct cluster_entry *entry = cluster_entry (cluster, spare->key);
 
     if (entry->exists &&
         (selection->pool == NULL || strcmp (selection->pool, entry->pool) == 0))
       good = fail_with (false,
                         "%s still has the old copy %s of %s, because %s.  "
                         "See: duetctl list",
-                        name, spare.file, entry->name, spare.reason);
+                        name, spare->file, entry->name, spare->reason);
   }
   return good;
 }

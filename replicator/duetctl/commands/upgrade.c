@@ -66,9 +66,9 @@ may_restart (const char *volume, const struct volume_conf *conf,
 {
   struct node_state node = status->state;
   struct gate_question question = gate_facts_of_node (GATE_RESTART, &node);
-  AUTO (cluster_record, record) = report_newest_record_typed ();
+  AUTO (cluster_record, record) = report_newest_record ();
 
-  gate_facts_add_jobs_typed (&question, conf, &record);
+  gate_facts_add_jobs (&question, conf, &record);
   question.is_broken = always && is_out_of_service (&node);
   /* A resync needs a new generation, and no node serves until etcd has it. */
   question.lacks_etcd &= node.resyncs_after_restart;

@@ -38,28 +38,18 @@ gate_facts_ask_discard (const struct node_state *node)
 }
 
 void
-gate_facts_add_jobs_typed (struct gate_question *question,
-                           const struct volume_conf *conf,
-                           const struct cluster_record *record)
+gate_facts_add_jobs (struct gate_question *question,
+                     const struct volume_conf *conf,
+                     const struct cluster_record *record)
 {
   const struct conf_node *peer = volume_other_node (conf);
   AUTO (maintenance, stored) = record->exists ? (struct maintenance){}
-                                              : maintenance_load_typed ();
+                                              : maintenance_load ();
   const struct cluster_entry *entry = cluster_record_entry (
     record, id_text (conf->key, (char[ID_TEXT]){ "" }));
 
   question->is_moving = entry->next.serial != 0;
   question->other_is_in_maintenance = peer != NULL &&
-    maintenance_has_host_typed (record->exists ? &record->maintenance : &stored,
-                                peer->name);
-}
-
-void
-gate_facts_add_jobs (struct gate_question *question,
-                     const struct volume_conf *conf, const json_t *json)
-{
-  AUTO (cluster_record, record) = {};
-
-  schema_parse (AS (cluster_record, &record), json);
-  gate_facts_add_jobs_typed (question, conf, &record);
+    maintenance_has_host (record->exists ? &record->maintenance : &stored,
+                          peer->name);
 }

@@ -16,10 +16,8 @@ enum gate_answer gate_facts_ask_discard (const struct node_state *node);
 /* Adds the moves and the maintenance that concern the volume with CONF.  In a
  * pair, the cluster's RECORD does not exist.
  */
-void gate_facts_add_jobs_typed (struct gate_question *question,
-                                const struct volume_conf *conf,
-                                const struct cluster_record *record);
 void gate_facts_add_jobs (struct gate_question *question,
-                          const struct volume_conf *conf, const json_t *record);
+                          const struct volume_conf *conf,
+                          const struct cluster_record *record);
 
 #endif /* DUET_DUETCTL_GATE_FACTS_H */

@@ -25,7 +25,7 @@ SCHEMA_STRUCT (maintenance, OBJECT, FIELD_EXISTS (exists),
 #undef SELF
 
 struct maintenance
-maintenance_load_typed (void)
+maintenance_load (void)
 {
   AUTO (cluster_record, record) = cluster_record_load ();
   struct maintenance state = {};
@@ -35,23 +35,6 @@ maintenance_load_typed (void)
   else
     maintenance_set (&state, &record.maintenance);
   return state;
-}
-
-json_t *
-maintenance_load (void)
-{
-  AUTO (maintenance, state) = maintenance_load_typed ();
-
-  return schema_render (AS (maintenance, &state));
-}
-
-bool
-maintenance_has_host (const json_t *json, const char *name)
-{
-  AUTO (maintenance, state) = {};
-
-  schema_parse (AS (maintenance, &state), json);
-  return maintenance_has_host_typed (&state, name);
 }
 
 struct downtime
@@ -76,7 +59,7 @@ maintenance_is_active (const struct maintenance *state)
 }
 
 bool
-maintenance_has_host_typed (const struct maintenance *state, const char *name)
+maintenance_has_host (const struct maintenance *state, const char *name)
 {
   return maintenance_is_active (state) && names_is_host (state->host, name);
 }
@@ -92,7 +75,7 @@ maintenance_print (const struct maintenance *state)
 void
 maintenance_show (void)
 {
-  AUTO (maintenance, state) = maintenance_load_typed ();
+  AUTO (maintenance, state) = maintenance_load ();
 
   maintenance_print (&state);
 }

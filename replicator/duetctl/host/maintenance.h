@@ -36,14 +36,13 @@ SCHEMA_DECLARE (maintenance);
   format_date (maintenance_time (state).until_s, (char[SIZE_TEXT]){ "" })
 
 /* Returns what this host has stored. */
-struct maintenance maintenance_load_typed (void);
-json_t *maintenance_load (void);
+struct maintenance maintenance_load (void);
+
 struct downtime maintenance_time (const struct maintenance *state);
 bool maintenance_is_active (const struct maintenance *state);
 /* Is STATE active, and about the host NAME? */
-bool maintenance_has_host_typed (const struct maintenance *state,
-                                 const char *name);
-bool maintenance_has_host (const json_t *state, const char *name);
+bool maintenance_has_host (const struct maintenance *state, const char *name);
+
 /* Print a line if STATE, or the stored one, is active. */
 void maintenance_print (const struct maintenance *state);
 void maintenance_show (void);

@@ -80,10 +80,9 @@ reaches (const struct service *service, const char *from, const char *to)
         return false;
     return true;
   }
-  CLEANUP_FINDINGS struct findings reported = findings_json_parse (
-    cluster_report_of (cluster, from).problems);
 
-  return findings_find (&reported, PROBLEM_ETCD, name) == NULL;
+  return findings_find (&cluster_report_of (cluster, from)->findings,
+                        PROBLEM_ETCD, name) == NULL;
 }
 
 struct gate_members

@@ -24,7 +24,7 @@ service_open (struct service *service)
     cluster->pair = conf_files_read_pair ();
     if (cluster->pair == NULL)
       return EXIT_REFUSED;
-    service->state = maintenance_load_typed ();
+    service->state = maintenance_load ();
   }
   else if (cluster_open (cluster))
     maintenance_set (&service->state, &cluster->record.maintenance);
@@ -177,7 +177,7 @@ store_in_cluster (struct cluster *cluster, struct service_change *change)
   if (!cluster_update (cluster, edit_record, change))
     return false;
   /* The list and the mail read this host's copy of the record. */
-  sync_host_typed (cluster);
+  sync_host (cluster);
   return true;
 }
 
@@ -188,8 +188,8 @@ service_begin (struct service *service, uint64_t wanted_s)
   const char *me = service->me->name;
   const struct service_change undo = {
     me,
-    maintenance_has_host_typed (&service->state, me) ? service->state
-                                                     : (struct maintenance){}
+    maintenance_has_host (&service->state, me) ? service->state
+                                               : (struct maintenance){}
   };
   struct downtime next = downtime_renew (maintenance_time (&undo.state),
                                          wanted_s, (uint64_t) time (NULL));
@@ -255,11 +255,12 @@ are_copies_in_sync (void)
 
     if (volume_other_node (volume->conf) == NULL)
       continue;
-    json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+    AUTO (node_status, status) = volume_ask_status_typed (volume->name,
+                                                          volume->conf);
 
-    if (status == NULL && !units_is_enabled (NODE_UNIT (volume->name)))
+    if (!status.exists && !units_is_enabled (NODE_UNIT (volume->name)))
       continue;
-    struct node_state node = node_state_of (status);
+    struct node_state node = status.state;
     struct gate_question question = gate_facts_of_node (GATE_RELEASE, &node);
 
     question.has_own_snapshots = node.single_snapshots > 0;
@@ -273,7 +274,7 @@ void
 service_review (void)
 {
   CLEANUP_SERVICE struct service service = { .me = NULL };
-  AUTO (maintenance, stored) = maintenance_load_typed ();
+  AUTO (maintenance, stored) = maintenance_load ();
 
   if (!stored.exists || service_open (&service) != EXIT_OK)
     return;

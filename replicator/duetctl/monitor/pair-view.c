@@ -58,7 +58,7 @@ add_host (struct saved_view *view, const char *host,
   const struct view_host item = {
     .name = lists_copy_text (host),
     .state = lists_copy_text (answer->exists ? "up" : "unknown"),
-    .maintenance = maintenance_has_host_typed (maintenance, host)
+    .maintenance = maintenance_has_host (maintenance, host)
       ? schema_dump (AS (maintenance, maintenance))
       : NULL,
   };
@@ -79,7 +79,7 @@ build_view (const struct volume_conf *pair, const struct pair_answer *own,
             const struct pair_answer *other, const struct silent_hosts *silent)
 {
   const struct conf_node *peer = volume_other_node (pair);
-  AUTO (maintenance, maintenance) = maintenance_load_typed ();
+  AUTO (maintenance, maintenance) = maintenance_load ();
   struct saved_view view = { .exists = true };
 
   for (int i = 0; pair != NULL && i < pair->node_count; i++)

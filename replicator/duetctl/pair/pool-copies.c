@@ -55,35 +55,59 @@ bool
 pool_copies_stop_node (const struct volume *volume)
 {
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
-  json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
+                                                        volume->conf);
 
-  if (node_state_of (status).is_in_sync && node_state_of (status).is_in_charge)
-    json_decref (switchover_ask (control, "peer", false));
+  if (status.state.is_in_sync && status.state.is_in_charge)
+    switchover_ask_typed (control, "peer", false, NULL);
   return units_halt_node (volume->name);
 }
 
 /* ----------------------------------------------------------------- one copy */
 
+#define ALWAYS .always = true
+
+#define SELF pool_copy
+SCHEMA_STRUCT (pool_copy, OBJECT, FIELD_KEY (name),
+               FIELD (state_name, "state", .keeps_null = true),
+               FIELD (is_pool_down, "pool_down", ALWAYS),
+               FIELD (is_unreadable, "unreadable", ALWAYS),
+               FIELD (unreadable_bytes, "unreadable_bytes", ALWAYS),
+               FIELD (bytes, "bytes", ALWAYS),
+               FIELD (generation, "generation", .keeps_null = true),
+               FIELD (is_blank, "blank"),
+               FIELD_OF (strings, kept, "kept", KNOWN_IF (has_metadata)),
+               FIELD_OF (strings, ended, "ended", KNOWN_IF (has_metadata)),
+               FIELD_OF (strings, history, "history", KNOWN_IF (has_metadata)),
+               FIELD (node, "node"));
+#undef SELF
+
+SCHEMA_VECTOR (pool_copies, MAP, pool_copy);
+
 static void
-add_snapshots (json_t *copy, const char *beside)
+add_id (struct strings *ids, uint64_t id)
 {
-  json_t *kept = child_at (copy, "kept", json_array ());
-  json_t *ended = child_at (copy, "ended", json_array ());
+  lists_add_text (ids, "%s", id_text (id, (char[ID_TEXT]){ "" }));
+}
+
+static void
+add_snapshots (struct pool_copy *copy, const char *beside)
+{
   struct snapshot_summary snapshots;
 
   if (snapshots_summarize (beside, &snapshots) == -1)
     return;
   for (uint32_t i = 0; i < snapshots.kept_count; i++)
     if (!snapshot_is_temporary (snapshots.kept[i].name))
-      json_array_append_new (kept, id_json (snapshots.kept[i].id));
+      add_id (&copy->kept, snapshots.kept[i].id);
   for (uint32_t i = 0; i < snapshots.ended_count; i++)
-    json_array_append_new (ended, id_json (snapshots.ended[i]));
+    add_id (&copy->ended, snapshots.ended[i]);
 }
 
 /* Returns false with an empty RECORD if the metadata has no generation. */
 static bool
-read_files (const struct volume *volume, const char *pool, json_t *copy,
-            struct gen_record *record)
+read_files (const struct volume *volume, const char *pool,
+            struct pool_copy *copy, struct gen_record *record)
 {
   CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
   const char *meta = conf_value (volume->conf, "meta");
@@ -102,108 +126,112 @@ read_files (const struct volume *volume, const char *pool, json_t *copy,
   /* The first resync into a new disk leaves the history empty. */
   if (is_read ? !record->has_data
               : state < POOL_IS_HUNG && !files_exists (file) && errno == ENOENT)
-    json_object_set_new (copy, "blank", json_true ());
+    copy->is_blank = true;
   *record = (struct gen_record){ .node = 0 };
   return false;
 }
 
-static json_t *
+static struct pool_copy
 describe_copy (const struct volume *volume, const char *pool,
                struct gen_record *record)
 {
-  json_auto_t *status = volume_ask_status (volume->name, volume->conf);
-  json_t *copy = json_pack (
-    "{s:s*, s:b, s:b, s:o}", "state", string_at (status, "state"), "pool_down",
-    pool_health_is_down (volume->conf, pool, NULL), "unreadable",
-    node_details_of (status).unreadable_bytes > 0, "unreadable_bytes",
-    number_json (node_details_of (status).unreadable_bytes));
+  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
+                                                        volume->conf);
+  struct pool_copy copy = {
+    .name = lists_copy_text (volume->name),
+    .state_name = lists_copy_text (status.state_name),
+    .is_pool_down = pool_health_is_down (volume->conf, pool, NULL),
+    .is_unreadable = status.unreadable.bytes > 0,
+    .unreadable_bytes = status.unreadable.bytes,
+    .bytes = status.space.used_bytes + status.snapshots.disk_bytes,
+  };
 
-  set_number (copy, "bytes",
-              node_details_of (status).used_bytes +
-                node_details_snapshots (status).disk_bytes);
-  json_object_set (
-    copy, "generation",
-    json_object_get (json_object_get (status, "generation"), "id"));
-  bool is_read = read_files (volume, pool, copy, record);
-
+  if (status.exists && status.generation.id[0] != '\0')
+    copy.generation = lists_copy_text (status.generation.id);
+  copy.has_metadata = read_files (volume, pool, &copy, record);
   /* The node still has the deleted file open. */
-  if (node_details_of (status).missing_file != NULL)
-    json_object_del (copy, "blank");
-  if (!is_read)
+  if (status.missing_file != NULL)
+    copy.is_blank = false;
+  if (!copy.has_metadata)
     return copy;
-  json_t *history = child_at (copy, "history", json_array ());
-
-  json_object_set_new (copy, "node", id_json (record->node));
+  copy.node = lists_copy_text (id_text (record->node, (char[ID_TEXT]){ "" }));
   for (uint32_t i = 0; i < record->history_count; i++)
-    json_array_append_new (history, id_json (record->history[i].gen.id));
+    add_id (&copy.history, record->history[i].gen.id);
   return copy;
 }
 
-json_t *
-pool_copies_describe (const struct volume_conf *pair, const char *pool)
+bool
+pool_copies_describe (const struct volume_conf *pair, const char *pool,
+                      struct pool_copies *copies)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   char mount[POOL_PATH];
   struct gen_record record;
 
   if (!pool_copies_list (pair, pool, mount, &volumes))
-    return NULL;
-  json_t *copies = json_object ();
+    return false;
 
   for (size_t i = 0; i < volumes.count; i++)
     if (pool_copies_is_stored_in (mount, &volumes.list[i]))
-      json_object_set_new (copies, volumes.list[i].name,
-                           describe_copy (&volumes.list[i], pool, &record));
-  return copies;
+      vector_add (copies, describe_copy (&volumes.list[i], pool, &record));
+  return true;
 }
 
 /* ------------------------------------------------------------------- losses */
 
-/* ANSWERS keeps the description of each host, so that it is asked only once. */
-static const json_t *
-ask_peer (const struct volume *volume, const struct conf_node *peer,
-          const char *pool, json_t *answers)
+/* Each host is asked only once. */
+struct answers {
+  struct strings hosts;
+  struct pool_copies copies; /* their names are HOST/VOLUME */
+};
+
+#define CLEANUP_ANSWERS __attribute__ ((cleanup (clear_answers)))
+
+static void
+clear_answers (struct answers *answers)
 {
-  const char *via = volume_via (volume->conf);
-
-  if (!has_key (answers, peer->name)) {
-    json_t *answer = remote_reach (via, peer) == PEER_READY
-      ? remote_ask (via, peer, WORDS ("pool", "replace", "--second", pool))
-      : NULL;
-
-    json_object_set_new (answers, peer->name,
-                         answer != NULL ? answer : json_null ());
-  }
-  return json_object_get (json_object_get (answers, peer->name), volume->name);
+  strings_clear (&answers->hosts);
+  pool_copies_clear (&answers->copies);
 }
 
-struct pool_copy
-pool_copies_parse (const json_t *copy)
+/* Returns the copy on PEER, or an empty one.  It is valid until the next call. */
+static const struct pool_copy *
+ask_peer (const struct volume *volume, const struct conf_node *peer,
+          const char *pool, struct answers *answers)
 {
-  return (struct pool_copy){
-    .node = string_at (copy, "node"),
-    .generation = json_object_get (copy, "generation"),
-    .history = json_object_get (copy, "history"),
-    .kept = json_object_get (copy, "kept"),
-    .ended = json_object_get (copy, "ended"),
-    .is_blank = is_true (copy, "blank"),
-    .is_pool_down = is_true (copy, "pool_down"),
-    .unreadable_bytes = has_key (copy, "unreadable_bytes")
-      ? number_at (copy, "unreadable_bytes")
-      : is_true (copy, "unreadable"),
-    .bytes = number_at (copy, "bytes"),
-  };
+  static const struct pool_copy unknown;
+  const char *via = volume_via (volume->conf);
+
+  if (peer == NULL)
+    return &unknown;
+  if (!lists_has_text (answers->hosts, peer->name)) {
+    CLEANUP_VECTOR struct pool_copies copies = {};
+
+    lists_add_text (&answers->hosts, "%s", peer->name);
+    if (remote_reach (via, peer) == PEER_READY)
+      remote_ask_typed (via, peer, WORDS ("pool", "replace", "--second", pool),
+                        AS (pool_copies, &copies));
+    vector_foreach (copy, copies) {
+      lists_set_text (&copy->name,
+                      files_text ("%s/%s", peer->name, copy->name));
+      vector_add (&answers->copies, *copy);
+    }
+  }
+  const struct pool_copy *copy = vector_find (
+    answers->copies, name, files_text ("%s/%s", peer->name, volume->name));
+
+  return copy != NULL ? copy : &unknown;
 }
 
 static enum gate_copy
-judge_copy (const json_t *copy)
+judge_copy (const struct pool_copy *copy)
 {
-  struct node_state node = node_state_of (copy);
-  struct pool_copy described = pool_copies_parse (copy);
+  struct node_state node = items_state (
+    &(struct copy_facts){ .state_name = copy->state_name });
 
   if (!node.answers)
     return GATE_UNKNOWN;
-  if (described.history == NULL || described.is_pool_down)
+  if (!copy->has_metadata || copy->is_pool_down)
     return GATE_OUTDATED;
   if (node.state == STATE_CANDIDATE)
     return GATE_CANDIDATE;
@@ -215,7 +243,7 @@ uint64_t
 pool_copies_count_missing (const struct volumes *volumes, const char *pool,
                            const char *mount)
 {
-  json_auto_t *answers = json_object ();
+  CLEANUP_ANSWERS struct answers answers = {};
   uint64_t missing = 0;
 
   for (size_t i = 0; i < volumes->count; i++) {
@@ -224,13 +252,12 @@ pool_copies_count_missing (const struct volumes *volumes, const char *pool,
 
     if (peer == NULL || !pool_copies_is_stored_in (mount, volume))
       continue;
-    json_auto_t *own = describe_copy (volume, pool, &(struct gen_record){ 0 });
-    uint64_t here = pool_copies_parse (own).bytes;
-    uint64_t there = pool_copies_parse (ask_peer (volume, peer, pool, answers))
-                       .bytes;
+    AUTO (pool_copy, own) = describe_copy (volume, pool,
+                                           &(struct gen_record){ 0 });
+    uint64_t there = ask_peer (volume, peer, pool, &answers)->bytes;
 
-    if (judge_copy (own) != GATE_CURRENT && there > here)
-      missing += there - here;
+    if (judge_copy (&own) != GATE_CURRENT && there > own.bytes)
+      missing += there - own.bytes;
   }
   return missing;
 }
@@ -238,68 +265,69 @@ pool_copies_count_missing (const struct volumes *volumes, const char *pool,
 static bool
 has_own_snapshots (const struct pool_copy *own, const struct pool_copy *other)
 {
-  list_foreach (id, own->kept)
-    if (!list_has_text (other->kept, json_string_value (id)) &&
-        !list_has_text (other->ended, json_string_value (id)))
+  vector_foreach (id, own->kept)
+    if (!lists_has_text (other->kept, *id) &&
+        !lists_has_text (other->ended, *id))
       return true;
   return false;
 }
 
-static json_t *
+static char *
 describe_loss (enum gate_answer loss, const char *peer)
 {
   switch (loss) {
   case GATE_OPEN: return NULL;
   case GATE_LAST_COPY:
-    return json_string ("this pool has its only current copy");
+    return format_text ("this pool has its only current copy");
   case GATE_MAYBE_LAST_COPY:
-    return json_sprintf ("its node on %s does not answer, so this pool may "
-                         "have its only current copy",
-                         peer);
+    return format_text ("its node on %s does not answer, so this pool may "
+                        "have its only current copy",
+                        peer);
   case GATE_LAST_WRITES:
-    return json_sprintf ("the old disk may have writes that %s lacks", peer);
+    return format_text ("the old disk may have writes that %s lacks", peer);
   case GATE_LAST_BLOCKS:
-    return json_sprintf ("the old disk may have blocks that %s cannot read",
-                         peer);
+    return format_text ("the old disk may have blocks that %s cannot read",
+                        peer);
   case GATE_LAST_SNAPSHOT:
-    return json_sprintf ("the old disk has snapshots that %s lacks", peer);
-  default: return json_string (gate_explain (loss));
+    return format_text ("the old disk has snapshots that %s lacks", peer);
+  default: return format_text ("%s", gate_explain (loss));
   }
 }
 
 /* Returns NULL if VOLUME loses nothing.  GENERATION may be "".  The old disk is
  * known to lack LOST_BYTES of those that the other copy cannot read.
  */
-static json_t *
+static char *
 find_loss (const struct volume *volume, const char *pool,
-           const char *generation, uint64_t lost_bytes, json_t *answers,
+           const char *generation, uint64_t lost_bytes, struct answers *answers,
            const struct cluster_record *recorded)
 {
   const struct conf_node *peer = volume_other_node (volume->conf);
-  const json_t *other = peer != NULL ? ask_peer (volume, peer, pool, answers)
-                                     : NULL;
+  const struct pool_copy *other = ask_peer (volume, peer, pool, answers);
   struct gen_record record;
-  json_auto_t *own = describe_copy (volume, pool, &record);
-  struct pool_copy here = pool_copies_parse (own);
-  struct pool_copy there = pool_copies_parse (other);
+  AUTO (pool_copy, own) = describe_copy (volume, pool, &record);
   struct gate_question question = {
     .step = GATE_REPLACE,
-    .own = here.is_blank ? GATE_NO_COPY : judge_copy (own),
+    .own = own.is_blank ? GATE_NO_COPY : judge_copy (&own),
     .other = peer != NULL ? judge_copy (other) : GATE_NO_COPY,
-    .is_broken = here.history == NULL,
-    .is_known_to_other = list_has_text (there.history, generation),
-    .has_own_writes = spares_has_forked (&record, other),
-    .has_own_snapshots = has_own_snapshots (&here, &there),
-    .has_own_blocks = there.unreadable_bytes > lost_bytes,
+    .is_broken = !own.has_metadata,
+    .is_known_to_other = lists_has_text (other->history, generation),
+    .has_own_writes = spares_has_forked (&record, other->history),
+    .has_own_snapshots = has_own_snapshots (&own, other),
+    /* Release 0.8 says only that there are such bytes. */
+    .has_own_blocks = (other->unreadable_bytes > 0
+                         ? other->unreadable_bytes
+                         : other->is_unreadable) > lost_bytes,
   };
 
-  gate_facts_add_jobs_typed (&question, volume->conf, recorded);
+  gate_facts_add_jobs (&question, volume->conf, recorded);
   return describe_loss (gate_ask (&question), peer != NULL ? peer->name : "");
 }
 
 /* A superseded copy counts until it is known to have nothing of its own. */
 static void
-add_spares (const struct volume_conf *pair, const char *pool, json_t *losses)
+add_spares (const struct volume_conf *pair, const char *pool,
+            struct pairs *losses)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   char folder[POOL_PATH];
@@ -311,33 +339,32 @@ add_spares (const struct volume_conf *pair, const char *pool, json_t *losses)
     return;
   if (!cluster_read (&cluster))
     cluster.record = cluster_record_load ();
-  json_auto_t *spares = spares_describe (&cluster);
+  AUTO (reported_spares, spares) = spares_describe (&cluster);
 
-  list_foreach (one, spares) {
-    struct typed_spare spare = typed_spare (one);
+  vector_foreach (spare, spares)
+    if (spare->key[0] != '\0' && spare->name[0] != '\0' &&
+        !spare->is_redundant &&
+        strncmp (spare->file, start, strlen (start)) == 0) {
+      CLEANUP_FREE char *text = format_text (
+        "its superseded copy %s is kept, because %s", spare->file,
+        spare->reason);
 
-    if (spare.key[0] != '\0' && spare.name[0] != '\0' && !spare.is_redundant &&
-        strncmp (spare.file, start, strlen (start)) == 0)
-      json_object_set_new (
-        losses, spare.name,
-        json_sprintf ("its superseded copy %s is kept, because %s", spare.file,
-                      spare.reason));
-  }
+      lists_set (losses, spare->name, text);
+    }
 }
 
-json_t *
+bool
 pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
                          const struct pool_replacement *progress,
-                         bool ignores_blocks)
+                         bool ignores_blocks, struct pairs *losses)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_auto_t *answers = json_object ();
-  AUTO (cluster_record, record) = report_newest_record_typed ();
+  CLEANUP_ANSWERS struct answers answers = {};
+  AUTO (cluster_record, record) = report_newest_record ();
   char mount[POOL_PATH];
 
   if (!pool_copies_list (pair, pool, mount, &volumes))
-    return NULL;
-  json_t *losses = json_object ();
+    return false;
 
   add_spares (pair, pool, losses);
   for (size_t i = 0; i < volumes.count; i++) {
@@ -347,11 +374,14 @@ pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
       ? UINT64_MAX
       : lists_get_count (progress->unreadable, name);
 
-    if (pool_copies_is_stored_in (mount, &volumes.list[i]))
-      json_object_set_new (losses, name,
-                           find_loss (&volumes.list[i], pool,
-                                      generation != NULL ? generation : "",
-                                      lost_bytes, answers, &record));
+    if (!pool_copies_is_stored_in (mount, &volumes.list[i]))
+      continue;
+    CLEANUP_FREE char *loss = find_loss (&volumes.list[i], pool,
+                                         generation != NULL ? generation : "",
+                                         lost_bytes, &answers, &record);
+
+    if (loss != NULL)
+      lists_set (losses, name, loss);
   }
-  return losses;
+  return true;
 }

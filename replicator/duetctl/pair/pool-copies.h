@@ -22,37 +22,42 @@ bool pool_copies_is_stored_in (const char *mount, const struct volume *volume);
  */
 bool pool_copies_stop_node (const struct volume *volume);
 
-/* A copy that a pool stores.  node_state_of reads the state of its node. */
+/* A copy that a pool stores.  Another host may have described it. */
 struct pool_copy {
-  /* Ids from its metadata; NULL if that has no generation or cannot be read. */
+  const char *name;                    /* of its volume */
+  const char *state_name, *generation; /* NULL if its node does not answer */
+  bool has_metadata; /* with a generation; else the next four are empty */
   const char *node;
-  json_t *history;
-  json_t *generation;        /* from its node; NULL if that does not answer */
-  json_t *kept, *ended;      /* the ids of its snapshots */
-  bool is_blank;             /* it has no data */
-  bool is_pool_down;         /* see pool_health_is_down */
-  uint64_t unreadable_bytes; /* 0.8 reports at most 1 */
-  uint64_t bytes;            /* on its disk, with the snapshots; 0.8: 0 */
+  struct strings history;     /* the ids of its generations */
+  struct strings kept, ended; /* the ids of its snapshots */
+  bool is_blank;              /* it has no data */
+  bool is_pool_down;          /* see pool_health_is_down */
+  bool is_unreadable;         /* in a part */
+  uint64_t unreadable_bytes;  /* 0.8: 0 */
+  uint64_t bytes;             /* on its disk, with the snapshots; 0.8: 0 */
 };
 
-/* COPY is an item of pool_copies_describe, from any host. */
-struct pool_copy pool_copies_parse (const json_t *copy);
-/* Returns an object with each copy that POOL stores here, by name, or NULL
- * after printing an error.
+VECTOR (pool_copies, struct pool_copy);
+
+SCHEMA_DECLARE (pool_copy);
+SCHEMA_DECLARE (pool_copies);
+
+/* Adds each copy that POOL stores here to COPIES.  Returns false after printing
+ * an error.
  */
-json_t *pool_copies_describe (const struct volume_conf *pair, const char *pool);
+bool pool_copies_describe (const struct volume_conf *pair, const char *pool,
+                           struct pool_copies *copies);
 /* Returns by how many bytes the copies below MOUNT are smaller than those on
  * the other hosts.
  */
 uint64_t pool_copies_count_missing (const struct volumes *volumes,
                                     const char *pool, const char *mount);
-/* Asks the hosts of the other copies.  Returns an object with a sentence for
- * each volume that would lose something, or NULL after printing an error.
+/* Asks the hosts of the other copies.  Adds a sentence to LOSSES for each volume
+ * that would lose something.  Returns false after printing an error.
  * While the copies are still to be read, IGNORES_BLOCKS is true.
  */
-json_t *pool_copies_find_losses (const struct volume_conf *pair,
-                                 const char *pool,
-                                 const struct pool_replacement *progress,
-                                 bool ignores_blocks);
+bool pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
+                              const struct pool_replacement *progress,
+                              bool ignores_blocks, struct pairs *losses);
 
 #endif /* DUET_DUETCTL_POOL_COPIES_H */

@@ -33,7 +33,8 @@ static SCHEMA_STRUCT (view_host, OBJECT, FIELD (name, "host", ALWAYS),
                       FIELD (id, "id"), FIELD (state, "state"),
                       FIELD (copies, "copies", KNOWN_IF (has_copies)),
                       FIELD_RAW (maintenance, "maintenance"),
-                      FIELD (is_returning, "returning"));
+                      FIELD (is_returning, "returning"),
+                      FIELD (is_member, "etcd", KNOWN_IF (knows_member)));
 #undef SELF
 SCHEMA_VECTOR (view_hosts, LIST, view_host);
 

@@ -39,6 +39,7 @@ struct view_host {
   const char *maintenance; /* NULL, or the text of duetctl/host/maintenance.h */
   uint64_t copies;
   bool has_copies, is_returning;
+  bool knows_member, is_member; /* of etcd; only that command sets them */
 };
 
 struct view_pools {
