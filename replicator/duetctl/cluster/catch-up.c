@@ -182,7 +182,6 @@ follow_record (struct cluster *cluster, const struct cluster_record *record)
 static bool
 store_files (const struct request_offer *offer)
 {
-
   return conf_files_write (instance_urls_path (offer->etcd.ca),
                            files_text ("%s\n", offer->etcd.urls)) &&
     applied_store (offer->files, true);
@@ -221,7 +220,6 @@ adopt (struct cluster *cluster, const char *source,
   if (lock == -1 || !catch_up_has_same_etcd (pair, cluster->pair) ||
       offer->record.revision < stored.revision)
     return false;
-
   /* A removed host must lose its login here before the new keys arrive. */
   if (!change_adopt_record (&offer->host_list))
     return false;

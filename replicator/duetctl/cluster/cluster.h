@@ -15,7 +15,6 @@
 #include "duetctl/decide/place.h"
 #include "duetctl/host/files.h"
 #include "duetctl/record/cluster-record.h"
-
 #include "duetctl/volume/volumes.h"
 #include "gateway.h"
 #include "health/view.h"
@@ -48,8 +47,11 @@ struct cluster {
 /* For a change.  Returns NULL if there is no such volume. */
 #define cluster_find_entry(cluster, text) \
   ((struct cluster_entry *) vector_find ((cluster)->record.volumes, key, text))
-#define cluster_host(cluster, id)        cluster_record_host (&(cluster)->record, id)
-#define cluster_host_name(cluster, id)   (cluster_host (cluster, id)->name)
+
+#define cluster_host(cluster, id) cluster_record_host (&(cluster)->record, id)
+
+#define cluster_host_name(cluster, id) (cluster_host (cluster, id)->name)
+
 #define cluster_report_of(cluster, host) reported_by ((cluster)->reports, host)
 #define cluster_has_report(cluster, host) \
   (cluster_report_of (cluster, host)->exists)
@@ -170,7 +172,6 @@ void report_refresh (void);
  * not exist.  Prints no error.
  */
 struct cluster_record report_newest_record (void);
-
 /* Returns the name, id, state and number of copies of each host. */
 struct view_hosts report_hosts (const struct cluster *cluster);
 /* Returns the host whose node knows most about the volume KEY, or "". */
@@ -178,14 +179,13 @@ const char *report_best_host (const struct cluster *cluster, const char *key);
 /* Returns the saved state of POOL for each host of PAIR, this one first. */
 struct pool_hosts report_pool (const struct volume_conf *pair,
                                const char *pool);
-
 /* Return or print the saved spares of all hosts. */
 struct reported_spares report_saved_spares (void);
 void report_show_spares (void);
 
 /* --------------------------------------------------------------- job-list.c */
 
-/* Returns the running jobs, as in health/overview.h. */
+/* Returns the running jobs, as in health/view.h. */
 struct view_jobs job_list_build (const struct cluster *cluster);
 /* Marks the jobs of VIEW that have not advanced for a minute.  BEFORE is the
  * previous view.
@@ -323,15 +323,13 @@ bool sync_write_task (const char *name);
 /* Writes NAME.conf for KEY, with a placement= for HOSTS and SERIAL. */
 bool sync_write_conf (const struct cluster *cluster, const char *key,
                       const char *name, struct counts hosts, uint64_t serial);
-
 /* Calls restart_prepare for the file that sync_write_conf would write. */
 bool sync_prepare_restart (const struct cluster *cluster, const char *key,
                            struct counts hosts, uint64_t serial);
-/* Takes the lock, reads the record, follows it, and reports.  The
- * errors of single volumes are in cluster->errors, and are no failure.
+/* Takes the lock, reads the record, follows it, and reports.  The errors of
+ * single volumes are in cluster->errors, and are no failure.
  */
 bool sync_host (struct cluster *cluster);
-
 /* The same for a command that changes the volume KEY, or all if KEY is "".
  * Leaves the volumes to the timer whose entries this host has seen before.
  */
@@ -421,7 +419,6 @@ struct takeover_result;
 int use_confirm_name (const char *name);
 /* The same before a command, for those of NAMES that belong to a cluster. */
 int use_confirm_names (struct strings names);
-
 /* What takeover_run is for a pair. */
 int use_volume (const struct takeover_request *request, const char *name,
                 struct takeover_result *result);

@@ -109,7 +109,6 @@ is_voter (const struct gateway_member *member)
 static struct view_members
 check_voters (const struct cluster *cluster, struct findings *findings)
 {
-
   AUTO (gateway_members, listed) = cluster->members.count == 0
     ? members_list (cluster->etcd)
     : (struct gateway_members){};

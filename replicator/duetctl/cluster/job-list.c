@@ -90,7 +90,6 @@ describe_filling (const struct cluster *cluster, const char *key,
                   const char *source)
 {
   const struct cluster_entry *entry = cluster_entry (cluster, key);
-
   const struct reported_copy *copy = view_copy (cluster, key, source);
 
   if (entry->moved.exists && entry->moved.serial == entry->serial)
@@ -113,8 +112,8 @@ describe_filling (const struct cluster *cluster, const char *key,
     : (struct view_job){};
 }
 
-/* Returns no job unless a node of the volume KEY sends data to the other one, or
- * is about to fill a new copy.
+/* Returns no job unless a node of the volume KEY sends data to the other one,
+ * or is about to fill a new copy.
  */
 static struct view_job
 describe_resync (const struct cluster *cluster, const char *key)

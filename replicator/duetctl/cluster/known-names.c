@@ -20,21 +20,11 @@
 
 enum { POLL_MS = 200 };
 
-/* Returns the key for each name. */
-static struct pairs
-load_names (void)
-{
-  struct pairs names = {};
-
-  files_load_typed (NAMES_FILE, AS (pairs, &names));
-  return names;
-}
-
 static bool
 is_confirmed (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  AUTO (pairs, names) = load_names ();
+  AUTO (pairs, names) = files_read (pairs, NAMES_FILE);
   const char *key = lists_get (names, name);
 
   /* If a rename is undone, VOLUME.conf returns. */
@@ -93,7 +83,7 @@ known_names_save (const struct cluster_record *record)
 void
 known_names_expire (void)
 {
-  AUTO (pairs, before) = load_names ();
+  AUTO (pairs, before) = files_read (pairs, NAMES_FILE);
   AUTO (pairs, used) = {};
 
   vector_foreach (name, before)

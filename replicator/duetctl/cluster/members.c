@@ -184,7 +184,6 @@ describe_members (struct members *members, bool asks_all)
   members->state.silent = (struct counts){};
   vector_foreach (one, members->cluster->members) {
     struct etcd_member *member = &view->members[view->member_count++];
-
     int host = find_host (members, one);
     bool is_asked = asks_all || host == NO_HOST || host == view->me ||
       !view->hosts[host].is_up;
@@ -398,7 +397,7 @@ is_repeated (const char *action, const char *why)
     strstr (why, "in sync") == NULL;
 }
 
-/* A request may have succeeded without an answer.  */
+/* A request may have succeeded without an answer. */
 static bool
 change_member (struct members *members, const char *action,
                const struct gateway_member *request)
@@ -617,7 +616,6 @@ members_watch (struct cluster *cluster, struct findings *findings)
   AUTO (members_state, before) = {};
 
   members_state_set (&before, &members.state);
-
   if (!survey (&members, false))
     return;
   store_voters (&members);

@@ -69,8 +69,8 @@ is_still_wanted (void *opaque)
   return check_wanted (move, &record);
 }
 
-/* Both nodes restart, and only a proxy connects again by itself.  NODE is
- * the one on HOST.
+/* Both nodes restart, and only a proxy connects again by itself.  NODE is the
+ * one on HOST.
  */
 static bool
 check_direct_clients (struct move *move, const struct node_state *node,

@@ -49,8 +49,8 @@ bool move_keeper_repair (const struct cluster *cluster, const char *key,
                          const struct conf_node *keeper,
                          const char *own_control, const char *keeper_control,
                          bool (*may_continue) (void *opaque), void *opaque);
-/* The step "scan" on the keeper: reads the next part of its copy, and
- * advances *OFFSET.
+/* The step "scan" on the keeper: reads the next part of its copy, and advances
+ * *OFFSET.
  */
 bool move_keeper_scan (const struct cluster *cluster, const char *key,
                        uint64_t *offset);

@@ -235,7 +235,7 @@ store_result (struct cluster *cluster, void *argument)
     cluster->record.queue.timed_ms += claim->took_ms;
   }
   move->began_s = 0;
-  lists_set_text (&move->error, claim->error);
+  lists_set_text (&move->error, claim->error != NULL ? claim->error : "");
   return true;
 }
 

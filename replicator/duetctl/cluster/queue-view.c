@@ -130,7 +130,6 @@ static struct queue_row
 describe_move (const struct cluster *cluster, const struct queue_move *move,
                const struct queued_move *stored, struct totals *totals)
 {
-
   bool runs = move->verdict == QUEUE_RUNS;
   uint64_t sent = runs ? count_sent_bytes (cluster, stored) : 0;
   /* Both times are from the clock of the host that runs the move. */

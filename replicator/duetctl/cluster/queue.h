@@ -50,7 +50,8 @@ void queue_view_free (struct queue *queue);
 char *queue_view_explain (const struct cluster *cluster,
                           const struct queue_move *move,
                           const struct queued_move *stored);
-/* Returns the status of the queue.  It does not exist if the record has none. */
+/* Returns the status of the queue.  It does not exist if the record has none.
+ */
 struct queue_status queue_view_describe (const struct cluster *cluster);
 
 /* ------------------------------------------------------------- queue-edit.c */

@@ -10,7 +10,8 @@
 #include "reported.h"
 
 /* Returns the value for REPORT in etcd, which the caller frees.  It is
- * compressed if each of the record's HOSTS can read that, as their REPORTS show.
+ * compressed if each of the record's HOSTS can read that, as their REPORTS
+ * show.
  */
 char *report_pack_encode (struct report *report, struct cluster_hosts hosts,
                           struct reports reports);

@@ -127,7 +127,6 @@ add_copies (const struct cluster *cluster, struct report *report,
             const struct report *last)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-
   char key[ID_TEXT];
 
   if (!volumes_list (&volumes))
@@ -196,7 +195,8 @@ has_full_system_disk (void)
 }
 
 /* Sets the findings of REPORT, from the last runs of the timer and the monitor.
- * Those of the pools are new, so the end of a disk's replacement counts at once.
+ * Those of the pools are new, so the end of a disk's replacement counts at
+ * once.
  */
 static void
 add_findings (const struct cluster *cluster, struct report *report)
@@ -211,8 +211,8 @@ add_findings (const struct cluster *cluster, struct report *report)
   report->has_findings = true;
   findings_add_all (&report->findings, &timer.findings, "");
   pool_health_add_findings (&report->findings, cluster->pair);
-  /* The other hosts learn of this one's problems only from its monitor.  A result
-   * is missing for two minutes after each boot.
+  /* The other hosts learn of this one's problems only from its monitor.  A
+   * result is missing for two minutes after each boot.
    */
   if (!files_exists (MONITOR_TIMER_LINK) ||
       (!monitor.exists && parts.age_ms[WORLD_MONITOR] != UINT64_MAX))

@@ -8,6 +8,8 @@
  * the running node.  It is saved before the node stops, and duet-start takes
  * from the files only what the record has changed.
  */
+#include <glib.h>
+
 #include "cluster.h"
 #include "conf/inherit.h"
 #include "conf/server-command.h"
@@ -315,6 +317,9 @@ restart_applied_text (const char *name)
   char plain[VALUES_TEXT];
 
   if (conf == NULL || (file = conf_files_text_typed (conf->path)) == NULL)
+    return NULL;
+  /* The record could not store such a text, and would lose its present one. */
+  if (!g_utf8_validate (file, -1, NULL))
     return NULL;
   for (size_t i = 0; i < conf->count; i++) {
     const struct conf_line *line = &conf->lines[i];

@@ -176,7 +176,6 @@ read_unchecked (struct cluster *cluster, const char *first)
   cluster->reads++;
   reports_clear (&cluster->reports);
   cluster->lease[0] = '\0';
-
   vector_foreach (stored, answer.keys) {
     CLEANUP_FREE char *text = gateway_decode (stored->value);
 
@@ -287,8 +286,10 @@ cluster_update (struct cluster *cluster,
     enum etcd_outcome outcome = swap (cluster, cluster->revision, &next);
 
     if (outcome == ETCD_DONE) {
-      /* An edit may have left texts that are NULL. */
-      cluster_record_set (&cluster->record, &next);
+      /* The edit may have built the view from NEXT. */
+      cluster_record_clear (&cluster->record);
+      cluster->record = next;
+      next = (struct cluster_record){};
       return true;
     }
     i += outcome == ETCD_UNKNOWN ? CONFLICTS / 3 : 0;

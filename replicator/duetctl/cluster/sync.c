@@ -111,7 +111,6 @@ bool
 sync_write_conf (const struct cluster *cluster, const char *key,
                  const char *name, struct counts hosts, uint64_t serial)
 {
-
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_FREE char *text = format_conf (cluster, key, name, hosts, serial);
 
@@ -629,7 +628,6 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
   if (!check_new_name (volume, request.new_name))
     return false;
   /* If the rename is undone, start_units must check the former name. */
-
   if (!sync_write_task (volume->name) || !drop_waiting_clients (volume->name))
     return false;
   if (entry_has_host (cluster_entry (cluster, key), cluster->me) &&
@@ -650,7 +648,6 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
 static bool
 finish_rename (const char *name, const char *new_name)
 {
-
   if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)))
     return rename_finish (name) == EXIT_OK && !task_exists (name, TASK_RENAME);
   if (!sync_write_task (new_name))
@@ -754,7 +751,6 @@ static bool
 follow_record (struct cluster *cluster)
 {
   const struct cluster_record *record = &cluster->record;
-
   const unsigned reads = cluster->reads;
   AUTO (cluster_record, stored) = cluster_record_load ();
 

@@ -160,7 +160,6 @@ static struct place_volume
 describe_volume (struct cluster *cluster, const char *key)
 {
   const struct cluster_entry *entry = cluster_entry (cluster, key);
-
   struct place_volume volume = view_new_volume (cluster, entry->name,
                                                 entry->pool);
   int count = 0;

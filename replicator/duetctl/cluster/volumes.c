@@ -332,7 +332,6 @@ wanted_hosts (const struct cluster *cluster, const struct work *work,
 
   if (request->hosts != NULL)
     *names = lists_split (request->hosts);
-
   if (request->keep && request->hosts != NULL &&
       !check_kept_copies (cluster, request->name, volume, *names))
     return false;
@@ -371,7 +370,6 @@ choose_hosts (struct cluster *cluster, const struct work *work,
   cluster->view.hosts[me].free_bytes[volume.pool] += work->bytes;
   volume.is_wanted[me] = true;
   values_size (request->size, &volume.full_bytes);
-
   for (size_t i = 0; i < CONF_NODES; i++) {
     const char *wanted = i < names.count ? names.at[i] : NULL;
 

@@ -273,7 +273,6 @@ list_used (void)
 static int
 run_second (const struct command_line *line)
 {
-
   AUTO (request, request) = {};
 
   remote_read_input (AS (request, &request));

@@ -16,9 +16,8 @@ struct removal {
   struct apply apply;
   struct volume_conf *pair; /* as it is stored */
   struct strings names;     /* in the spelling of the record */
-
-  char *words; /* the names, for a command line */
-  char *text;  /* the next pair.conf */
+  char *words;              /* the names, for a command line */
+  char *text;               /* the next pair.conf */
   bool gives_up, needs_moves;
   bool has_running_host; /* among those that leave */
   bool drops_copies;     /* outdated ones, for which no other host has room */
@@ -682,10 +681,7 @@ remove_named (const struct command_line *line, struct strings given,
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
 
   __attribute__ ((cleanup (clear_removal))) struct removal removal = {
-    .apply.line = line,
-    .pair = pair,
-
-    .gives_up = is_given (line, OPTION_FORCE)
+    .apply.line = line, .pair = pair, .gives_up = is_given (line, OPTION_FORCE)
   };
 
   if (pair == NULL)

@@ -37,12 +37,10 @@ SCHEMA_DECLARE (maintenance);
 
 /* Returns what this host has stored. */
 struct maintenance maintenance_load (void);
-
 struct downtime maintenance_time (const struct maintenance *state);
 bool maintenance_is_active (const struct maintenance *state);
 /* Is STATE active, and about the host NAME? */
 bool maintenance_has_host (const struct maintenance *state, const char *name);
-
 /* Print a line if STATE, or the stored one, is active. */
 void maintenance_print (const struct maintenance *state);
 void maintenance_show (void);

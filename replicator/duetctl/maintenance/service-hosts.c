@@ -80,7 +80,6 @@ reaches (const struct service *service, const char *from, const char *to)
         return false;
     return true;
   }
-
   return findings_find (&cluster_report_of (cluster, from)->findings,
                         PROBLEM_ETCD, name) == NULL;
 }

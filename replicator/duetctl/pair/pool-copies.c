@@ -170,7 +170,6 @@ pool_copies_describe (const struct volume_conf *pair, const char *pool,
 
   if (!pool_copies_list (pair, pool, mount, &volumes))
     return false;
-
   for (size_t i = 0; i < volumes.count; i++)
     if (pool_copies_is_stored_in (mount, &volumes.list[i]))
       vector_add (copies, describe_copy (&volumes.list[i], pool, &record));
@@ -194,7 +193,8 @@ clear_answers (struct answers *answers)
   pool_copies_clear (&answers->copies);
 }
 
-/* Returns the copy on PEER, or an empty one.  It is valid until the next call. */
+/* Returns the copy on PEER, or an empty one.  It is valid until the next call.
+ */
 static const struct pool_copy *
 ask_peer (const struct volume *volume, const struct conf_node *peer,
           const char *pool, struct answers *answers)
@@ -365,7 +365,6 @@ pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
 
   if (!pool_copies_list (pair, pool, mount, &volumes))
     return false;
-
   add_spares (pair, pool, losses);
   for (size_t i = 0; i < volumes.count; i++) {
     const char *name = volumes.list[i].name;

@@ -52,8 +52,8 @@ bool pool_copies_describe (const struct volume_conf *pair, const char *pool,
  */
 uint64_t pool_copies_count_missing (const struct volumes *volumes,
                                     const char *pool, const char *mount);
-/* Asks the hosts of the other copies.  Adds a sentence to LOSSES for each volume
- * that would lose something.  Returns false after printing an error.
+/* Asks the hosts of the other copies.  Adds a sentence to LOSSES for each
+ * volume that would lose something.  Returns false after printing an error.
  * While the copies are still to be read, IGNORES_BLOCKS is true.
  */
 bool pool_copies_find_losses (const struct volume_conf *pair, const char *pool,

@@ -114,10 +114,7 @@ SCHEMA_STRUCT (cluster_record, OBJECT, FIELD_EXISTS (exists),
 struct cluster_record
 cluster_record_load (void)
 {
-  struct cluster_record record = {};
-
-  files_load_typed (CLUSTER_COPY, AS (cluster_record, &record));
-  return record;
+  return files_read (cluster_record, CLUSTER_COPY);
 }
 
 const struct cluster_entry *
