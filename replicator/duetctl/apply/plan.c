@@ -265,8 +265,7 @@ static bool
 show_steps (const char *host, const char *name,
             const struct surveyed_volume *volume)
 {
-  bool converts = volume->converts;
-  bool edits = volume->edits;
+  bool converts = volume->converts, edits = volume->edits;
   bool starts = !volume->runs;
   bool restarts = survey_needs_restart (volume);
   bool reloads = volume->proxy.count > 0;

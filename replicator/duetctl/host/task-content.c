@@ -7,21 +7,19 @@
 #define OR_NULL .keeps_null = true, .or_null = true
 
 #define SELF task_creation
-SCHEMA_STRUCT (task_creation, OBJECT, FIELD_EXISTS (exists),
-               FIELD (size, "size", OR_NULL), FIELD (from, "from", OR_NULL),
-               FIELD (format, "format", OR_NULL),
-               FIELD (peer_via, "peer_via", OR_NULL),
-               FIELD (keeps, "keep", .always = true),
-               FIELD (is_second, "second", .always = true),
-               FIELD (number, "number", .always = true),
-               FIELD (pool, "pool", OR_NULL));
+SCHEMA_STRUCT (
+  task_creation, OBJECT, FIELD_EXISTS (exists), FIELD (size, "size", OR_NULL),
+  FIELD_CONTENT (from, "from", OR_NULL), FIELD (format, "format", OR_NULL),
+  FIELD (peer_via, "peer_via", OR_NULL), FIELD (keeps, "keep", .always = true),
+  FIELD (is_second, "second", .always = true),
+  FIELD (number, "number", .always = true), FIELD (pool, "pool", OR_NULL));
 #undef SELF
 #define SELF task_deletion
 SCHEMA_STRUCT (task_deletion, OBJECT, FIELD_EXISTS (exists),
                FIELD (is_here, "here", .always = true),
                FIELD (erases, "data", .always = true),
                FIELD (only_unused, "unused", .always = true),
-               FIELD (file, "file", OR_NULL),
+               FIELD_CONTENT (file, "file", OR_NULL),
                FIELD (peer.via, "peer_via", OR_NULL),
                FIELD (peer.node.name, "peer", .or_null = true),
                FIELD (peer.node.address, "address", .or_null = true),

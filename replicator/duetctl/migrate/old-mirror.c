@@ -21,11 +21,6 @@
 /* ---------------------------------------------------------------- format 1 */
 
 /* These keep each key that the conversion does not need. */
-struct old_object {
-  bool exists;
-  const char *rest;
-};
-
 struct old_entry {
   const char *promoted; /* may be NULL */
   struct numbers states;
@@ -39,15 +34,11 @@ struct old_catalog {
   bool exists, has_entries;
   uint64_t format;
   struct old_entries entries;
-  struct old_object record;
+  const char *record;
   const char *rest;
 };
 
-SCHEMA_DECLARE (old_object);
 SCHEMA_DECLARE (old_catalog);
-#define SELF old_object
-SCHEMA_STRUCT (old_object, OBJECT, FIELD_EXISTS (exists), FIELD_UNKNOWN (rest));
-#undef SELF
 #define SELF old_entry
 static SCHEMA_STRUCT (old_entry, OBJECT, FIELD_UNKNOWN (rest),
                       FIELD_OF (numbers, states, "states",
@@ -60,7 +51,7 @@ SCHEMA_STRUCT (old_catalog, OBJECT, FIELD_EXISTS (exists),
                FIELD (format, "format"),
                FIELD_OF (old_entries, entries, "volumes",
                          KNOWN_IF (has_entries)),
-               FIELD_OF (old_object, record, "record"), FIELD_UNKNOWN (rest));
+               FIELD_RAW (record, "record"), FIELD_UNKNOWN (rest));
 #undef SELF
 
 static struct old_catalog
@@ -110,11 +101,10 @@ copy_guests (const char *name)
   size_t skip = strlen (system_path (name, ""));
 
   vector_foreach (path, paths) {
-    AUTO (old_object, file) = {};
+    AUTO (raw, file) = {};
 
-    if (files_load_typed (*path, AS (old_object, &file)) &&
-        !files_save_typed (data_path (name, *path + skip),
-                           AS (old_object, &file)))
+    if (files_load_typed (*path, AS (raw, &file)) &&
+        !files_save_typed (data_path (name, *path + skip), AS (raw, &file)))
       return false;
   }
   return true;

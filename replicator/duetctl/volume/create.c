@@ -16,6 +16,7 @@
  * has one copy, and the task file stays until the other node has its copy.
  */
 #include <fcntl.h>
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -341,6 +342,9 @@ write_task (const struct creation *creation)
     .is_second = request->second,
   };
 
+  if (task.from != NULL && !g_utf8_validate (task.from, -1, NULL))
+    return fail_with (false, "--from=%s: its path is not in UTF-8.  Rename it.",
+                      request->from);
   return task_write_typed (request->name, TASK_CREATE,
                            AS (task_creation, &task));
 }

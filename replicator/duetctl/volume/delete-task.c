@@ -3,6 +3,7 @@
  * delete-task.c: the task file (task.h) of a deletion, and its steps on both
  * nodes.
  */
+#include <glib.h>
 #include <stdio.h>
 
 #include "create.h"
@@ -83,6 +84,9 @@ delete_make_task (const struct volume_request *request,
     .checks_clients = request->if_unused,
   };
 
+  if (borrowed.file != NULL && !g_utf8_validate (borrowed.file, -1, NULL))
+    return fail_with (task, "%s: the path of its data is not in UTF-8.",
+                      request->name);
   task_deletion_set (&task, &borrowed);
   if (conf != NULL && file != NULL)
     add_volume (&task, conf, file);

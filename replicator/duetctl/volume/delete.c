@@ -299,7 +299,8 @@ delete_first (const struct volume_request *request,
   struct notice notice = { JOB_DELETE, request->name, clients.peer_via };
 
   notice_begin (&notice);
-  if (task_write_typed (request->name, TASK_DELETE, AS (task_deletion, &task)))
+  if (task.exists &&
+      task_write_typed (request->name, TASK_DELETE, AS (task_deletion, &task)))
     status = delete_carry_out (request->name, &task, answer == PEER_AWAY);
   notice_end (&notice, status == EXIT_OK);
   if (status == EXIT_OK && peer != NULL && task.peer.via == NULL)

@@ -43,7 +43,8 @@ bool delete_check_clients (const struct volume_request *request,
 
 /* Builds the task (task.h) for this deletion, including the remaining steps of
  * an earlier deletion.  The caller writes the task before the first change.
- * PEER may be NULL.  The caller clears the result.
+ * PEER may be NULL.  The caller clears the result.  After an error, which is
+ * printed, the result does not exist.
  */
 struct task_deletion delete_make_task (const struct volume_request *request,
                                        const struct volume_conf *conf,
