@@ -350,7 +350,7 @@ WRAP (char *, files_format, char text[PATH_MAX], const char *format, ...)
 /* ------------------------------------------------------------------ display */
 
 /* The load decides nothing. */
-WRAP (struct guest_load, guest_load_measure_typed,
+WRAP (struct guest_load, guest_load_measure,
       const struct volume_conf *pair UNUSED,
       const struct volumes *volumes UNUSED,
       const struct volume_rows *rows UNUSED)

@@ -3,6 +3,8 @@
  * check-alerts.c: which problems of a verdict a mail lists.  test-mail checks
  * when it is sent.
  */
+#include <glib.h>
+
 #include "check-suite.h"
 #include "duetctl/monitor/alerts.h"
 
@@ -31,7 +33,7 @@ set_up (void)
     .volumes = &volume,
     .volume_count = 1,
   };
-  alerts = alerts_new ();
+  alerts = (struct alerts){};
 }
 
 static void
@@ -39,7 +41,7 @@ clean_up (void)
 {
   findings_free (&volume.findings);
   findings_free (&world.of_other_hosts);
-  alerts_free (&alerts);
+  alerts_clear (&alerts);
 }
 
 /* Runs the monitor without a delay.  Expects "KIND SUBJECT;" for each open

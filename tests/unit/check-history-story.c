@@ -8,8 +8,8 @@
 #define WAITED(time) "the client's requests have waited for " time " s"
 
 static void
-add (GArray *events, int time_s, const char *host, const char *volume,
-     const char *kind, const char *text)
+add (struct history_events *events, int time_s, const char *host,
+     const char *volume, const char *kind, const char *text)
 {
   history_add (events,
                (struct journal_event){ .time_us = (uint64_t) time_s * 1000000,
@@ -20,12 +20,12 @@ add (GArray *events, int time_s, const char *host, const char *volume,
 }
 
 static void
-expect (const GArray *events, const char *wanted)
+expect (struct history_events events, const char *wanted)
 {
-  g_autoptr (GArray) lines = history_tell (events);
+  AUTO (history_events, lines) = history_tell (events);
   CLEANUP_FREE char *text = NULL;
 
-  history_foreach (line, lines)
+  vector_foreach (line, lines)
     format_append (&text, "%d %s %s: %s\n", (int) (line->time_us / 1000000),
                    line->host, line->volume != NULL ? line->volume : "",
                    line->text);
@@ -34,17 +34,17 @@ expect (const GArray *events, const char *wanted)
 
 START_TEST (a_power_cut_is_a_few_lines)
 {
-  g_autoptr (GArray) events = history_new ();
+  AUTO (history_events, events) = {};
 
-  add (events, 1, "alpha", "vm1", KIND_TAKEOVER, "serves");
-  add (events, 2, "alpha", "vm1", KIND_PAUSE, WAITED ("9.50"));
-  add (events, 2, "alpha", "vm2", KIND_TAKEOVER, "serves");
-  add (events, 3, "gamma", "vm3", KIND_TAKEOVER, "serves");
-  add (events, 4, "alpha", "vm2", KIND_PAUSE, WAITED ("10.25"));
-  add (events, 5, "alpha", "vm4", KIND_PAUSE, WAITED ("1.00"));
-  add (events, 70, "alpha", "vm1", KIND_RESYNC, "ended");
-  add (events, 80, "beta", NULL, KIND_HOST, "started");
-  add (events, 90, "alpha", "vm2", KIND_RESYNC, "ended");
+  add (&events, 1, "alpha", "vm1", KIND_TAKEOVER, "serves");
+  add (&events, 2, "alpha", "vm1", KIND_PAUSE, WAITED ("9.50"));
+  add (&events, 2, "alpha", "vm2", KIND_TAKEOVER, "serves");
+  add (&events, 3, "gamma", "vm3", KIND_TAKEOVER, "serves");
+  add (&events, 4, "alpha", "vm2", KIND_PAUSE, WAITED ("10.25"));
+  add (&events, 5, "alpha", "vm4", KIND_PAUSE, WAITED ("1.00"));
+  add (&events, 70, "alpha", "vm1", KIND_RESYNC, "ended");
+  add (&events, 80, "beta", NULL, KIND_HOST, "started");
+  add (&events, 90, "alpha", "vm2", KIND_RESYNC, "ended");
   expect (events,
           "1 alpha 2 volumes: serves.  Volumes: vm1, vm2\n"
           "2 alpha 3 volumes: " WAITED (
@@ -57,12 +57,12 @@ END_TEST
 
 START_TEST (another_incident_has_its_own_line)
 {
-  g_autoptr (GArray) events = history_new ();
+  AUTO (history_events, events) = {};
 
-  add (events, 1, "alpha", "vm1", KIND_FAILURE, "alone");
-  add (events, 2, "alpha", "vm1", KIND_FAILURE, "alone");
-  add (events, 3, "alpha", "vm2", KIND_FAILURE, "failed");
-  add (events, 123, "alpha", "vm2", KIND_FAILURE, "alone");
+  add (&events, 1, "alpha", "vm1", KIND_FAILURE, "alone");
+  add (&events, 2, "alpha", "vm1", KIND_FAILURE, "alone");
+  add (&events, 3, "alpha", "vm2", KIND_FAILURE, "failed");
+  add (&events, 123, "alpha", "vm2", KIND_FAILURE, "alone");
   expect (events,
           "1 alpha vm1: alone\n2 alpha vm1: alone\n"
           "3 alpha vm2: failed\n123 alpha vm2: alone\n");

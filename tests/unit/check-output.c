@@ -8,7 +8,7 @@
 #include "check-suite.h"
 
 static void
-assert_table (const GPtrArray *table, size_t width, const char *expected)
+assert_table (struct table table, size_t width, const char *expected)
 {
   CLEANUP_FREE char *text = NULL;
   size_t size;
@@ -21,11 +21,11 @@ assert_table (const GPtrArray *table, size_t width, const char *expected)
 
 START_TEST (columns_fit_their_cells)
 {
-  g_autoptr (GPtrArray) table = table_new ("NAME,,SIZE,NOTE");
-  g_autoptr (GPtrArray) empty = table_new (NULL);
+  AUTO (table, table) = table_new ("NAME,,SIZE,NOTE");
+  AUTO (table, empty) = table_new (NULL);
 
-  table_add_row (table, WORDS ("B\u00fccher", "", "1 GiB", "a\033[2J\nb"));
-  table_add_row (table, WORDS ("vm"));
+  table_add_row (&table, WORDS ("B\u00fccher", "", "1 GiB", "a\033[2J\nb"));
+  table_add_row (&table, WORDS ("vm"));
   assert_table (table, 0,
                 "NAME     SIZE  NOTE\n"
                 "B\u00fccher  1 GiB  a?[2J b\n"

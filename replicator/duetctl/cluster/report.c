@@ -164,7 +164,7 @@ add_copies (const struct cluster *cluster, struct report *report,
     vector_add (&report->copies,
                 describe_copy (chosen[i].conf, &rows.at[i], last));
   if (asked.count == report->copies.count)
-    report->load = guest_load_measure_typed (cluster->pair, &volumes, &rows);
+    report->load = guest_load_measure (cluster->pair, &volumes, &rows);
   if (!report->load.exists)
     guest_load_set (&report->load, &last->load);
   return rows.at != NULL;

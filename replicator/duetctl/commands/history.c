@@ -105,43 +105,45 @@ read_filter (const struct command_line *line, struct filter *filter)
 
 /* ------------------------------------------------------------------ events */
 
-static GArray *
-read_since (uint64_t since_s)
+static bool
+read_since (uint64_t since_s, struct history_events *events)
 {
   return history_read (
     &(struct history_query){ .since_s = since_s, .count = HISTORY_EVENTS_MAX },
-    NULL);
+    events, NULL);
 }
 
 static int
 answer_other_host (void)
 {
-  struct history_request request = history_parse_request (stdin);
-  g_autoptr (GArray) events = request.events;
+  AUTO (history_message, request) = {};
+  AUTO (history_message, answer) = { .has_events = true };
 
-  if (events != NULL) {
+  remote_read_input (AS (history_message, &request));
+  if (request.has_events) {
     pair_view_note_news ();
-    return history_store_copies (events) ? EXIT_OK : EXIT_REFUSED;
+    return history_store_copies (request.events) ? EXIT_OK : EXIT_REFUSED;
   }
-  if ((events = read_since (request.since_s)) == NULL)
+  if (!read_since (request.since_s, &answer.events))
     return EXIT_REFUSED;
-  CLEANUP_FREE char *answer = history_format_events (events);
+  CLEANUP_FREE char *text = schema_dump (AS (history_message, &answer));
 
-  fputs (answer, stdout);
+  fputs (text, stdout);
   return EXIT_OK;
 }
 
 /* Adds the events of the other hosts.  Returns a new list of those that have
  * not answered.
  */
-static GPtrArray *
+static struct strings
 ask_other_hosts (const struct volume_conf *pair, const char *via,
-                 uint64_t since_s, GArray *events)
+                 uint64_t since_s, struct history_events *events)
 {
   struct silent_hosts silent = silent_hosts_find (pair);
-  const char *request = files_text ("{\"since_s\": %" PRIu64 "}", since_s);
+  CLEANUP_FREE char *request = schema_dump (
+    AS (history_message, &(struct history_message){ .since_s = since_s }));
   struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
-  GPtrArray *missing = g_ptr_array_new ();
+  struct strings missing = {};
 
   complain_silence (true);
   volume_foreach_other (node, pair) {
@@ -154,9 +156,16 @@ ask_other_hosts (const struct volume_conf *pair, const char *via,
       calls[node - pair->nodes] = run_capture_start (command, request, true,
                                                      ANSWER_MS);
   }
-  volume_foreach_other (node, pair)
-    if (!history_receive (calls[node - pair->nodes], events))
-      g_ptr_array_add (missing, (void *) node->name);
+  volume_foreach_other (node, pair) {
+    AUTO (history_message, answer) = {};
+
+    remote_send_end_typed (calls[node - pair->nodes],
+                           AS (history_message, &answer));
+    vector_foreach (event, answer.events)
+      history_add (events, *event);
+    if (!answer.has_events)
+      lists_add_text (&missing, "%s", node->name);
+  }
   complain_silence (false);
   return missing;
 }
@@ -174,18 +183,18 @@ matches (const struct filter *filter, struct journal_event event)
 }
 
 static void
-show_events (const GArray *events, const struct filter *filter)
+show_events (struct history_events events, const struct filter *filter)
 {
-  g_autoptr (GPtrArray) table = table_new ("TIME,HOST,VOLUME,EVENT,");
+  AUTO (table, table) = table_new ("TIME,HOST,VOLUME,EVENT,");
   char time[SIZE_TEXT];
 
-  history_foreach (event, events)
-    table_add_row (table,
+  vector_foreach (event, events)
+    table_add_row (&table,
                    WORDS (format_time (event->time_us / 1000000, time),
                           event->host,
                           event->volume != NULL ? event->volume : "-",
                           event->kind, event->text));
-  if (events->len > 0)
+  if (events.count > 0)
     table_print (stdout, table, "lllll", 0);
   else
     printf ("No such event since %s.\n", format_date (filter->since_s, time));
@@ -203,34 +212,36 @@ run_history (const struct command_line *line)
     return EXIT_USAGE;
   if (is_volume (PAIR_NAME) && (pair = conf_files_read_pair ()) == NULL)
     return EXIT_REFUSED;
-  g_autoptr (GArray) events = read_since (filter.since_s);
-  g_autoptr (GArray) chosen = history_new ();
+  AUTO (history_events, events) = {};
+  CLEANUP_VECTOR struct history_events chosen = {};
 
-  if (events == NULL)
+  if (!read_since (filter.since_s, &events))
     return EXIT_REFUSED;
-  if (events->len == HISTORY_EVENTS_MAX)
+  if (events.count == HISTORY_EVENTS_MAX)
     complain ("only the newest %d events are read.  For older ones, run: "
               "journalctl MESSAGE_ID=" JOURNAL_MESSAGE_ID,
               HISTORY_EVENTS_MAX);
-  g_autoptr (GPtrArray)
-    missing = ask_other_hosts (pair, line->peer_via, filter.since_s, events);
+  AUTO (history_message, each) = {
+    .has_events = true,
+    .missing_hosts = ask_other_hosts (pair, line->peer_via, filter.since_s,
+                                      &events),
+    .has_missing_hosts = true,
+  };
 
-  history_foreach (event, events)
+  vector_foreach (event, events)
     if (matches (&filter, *event))
-      g_array_append_val (chosen, *event);
-  g_autoptr (GArray) each = history_merge (chosen);
-
+      vector_add (&chosen, *event);
+  each.events = history_merge (chosen);
   if (is_given (line, OPTION_JSON)) {
-    history_show_json (each, missing);
+    terminal_show_json_typed (AS (history_message, &each));
     return EXIT_OK;
   }
-  g_autoptr (GArray) lines = is_given (line, OPTION_ALL) ? g_array_ref (each)
-                                                         : history_tell (each);
+  AUTO (history_events, lines) = history_tell (each.events);
 
-  show_events (lines, &filter);
+  show_events (is_given (line, OPTION_ALL) ? each.events : lines, &filter);
   fflush (stdout);
-  for (unsigned i = 0; i < missing->len; i++)
+  vector_foreach (host, each.missing_hosts)
     complain ("%s cannot be asked, so its newest events may be missing.",
-              (const char *) missing->pdata[i]);
+              *host);
   return EXIT_OK;
 }

@@ -307,10 +307,10 @@ run_host (const struct command_line *line)
   }
   if (!commands_needs_text_typed (line, true, AS (view_hosts, &list)))
     return EXIT_OK;
-  g_autoptr (GPtrArray) table = table_new ("HOST,STATE,COPIES,ETCD");
+  AUTO (table, table) = table_new ("HOST,STATE,COPIES,ETCD");
 
   vector_foreach (host, list)
-    table_add_row (table,
+    table_add_row (&table,
                    WORDS (host->name, host->state,
                           files_text ("%" PRIu64, host->copies),
                           host->is_member ? "member" : "-"));

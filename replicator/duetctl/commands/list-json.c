@@ -64,10 +64,10 @@ list_hosts (const char *peer_via, bool json)
 {
   json_auto_t *hosts = list_hosts_json (peer_via);
   int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
-  g_autoptr (GPtrArray) table = table_new ("HOST,FREE,TOTAL");
+  AUTO (table, table) = table_new ("HOST,FREE,TOTAL");
 
   list_foreach (host, hosts)
-    table_add_row (table,
+    table_add_row (&table,
                    WORDS (format_get_text (host, "host"),
                           SIZE_IF_KNOWN (host, "free_bytes"),
                           SIZE_IF_KNOWN (host, "total_bytes")));

@@ -25,15 +25,16 @@ problem_text (const struct volume_row *row)
 }
 
 static void
-add_size (GPtrArray *cells, bool is_known, uint64_t bytes)
+add_size (struct strings *cells, bool is_known, uint64_t bytes)
 {
   table_add (cells, "%s", is_known ? SIZE_OF (bytes) : "-");
 }
 
 static void
-add_volume (GPtrArray *table, const struct volume_row *row, const char *state)
+add_volume (struct table *table, const struct volume_row *row,
+            const char *state)
 {
-  GPtrArray *cells = table_new_row (table);
+  struct strings *cells = table_new_row (table);
   const struct strings hosts = row->placement.hosts;
   char holder[HOLDER_TEXT];
 
@@ -62,11 +63,11 @@ static void
 show_volumes (const struct overview *overview)
 {
   const struct volume_rows *rows = &overview->sources.volumes;
-  g_autoptr (GPtrArray)
-    table = table_new ("VOLUME,STATE,SIZE,USED,,SERVED BY,HOLDER,PROBLEM");
+  AUTO (table,
+        table) = table_new ("VOLUME,STATE,SIZE,USED,,SERVED BY,HOLDER,PROBLEM");
 
   for (size_t i = 0; i < rows->count; i++)
-    add_volume (table, &rows->at[i],
+    add_volume (&table, &rows->at[i],
                 overview->world.is_cluster ? overview->verdict.states[i].name
                                            : rows->at[i].facts.state_name);
   table_print (stdout, table, "llrrllll", 0);

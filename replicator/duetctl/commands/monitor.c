@@ -143,7 +143,7 @@ check_host (const struct settings *settings)
 {
   CLEANUP_OVERVIEW struct overview overview = overview_begin ();
   int64_t now_ms = (int64_t) overview.sources.began_ms;
-  CLEANUP_ALERTS struct alerts alerts = alerts_load (now_ms);
+  AUTO (alerts, alerts) = alerts_load (now_ms);
   CLEANUP_FINDINGS struct findings before = alerts_list_found (&alerts);
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   struct run run = { settings, now_ms, &alerts, &overview };

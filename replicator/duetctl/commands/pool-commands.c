@@ -103,12 +103,12 @@ state_note (const struct pool_facts *host, char text[PATH_MAX])
 static void
 show_pools (struct pool_rows list)
 {
-  g_autoptr (GPtrArray) table = table_new ("POOL,HOST,FREE,TOTAL,FOLDER");
+  AUTO (table, table) = table_new ("POOL,HOST,FREE,TOTAL,FOLDER");
 
   vector_foreach (pool, list)
     vector_foreach (host, pool->hosts)
       table_add_row (
-        table,
+        &table,
         WORDS (pool->name, format_or_dash (host->host),
                host->has_free ? SIZE_OF (host->free_bytes) : "-",
                host->has_total ? SIZE_OF (host->total_bytes) : "-",

@@ -18,9 +18,9 @@ enum { POLL_MS = 2000, SHOW_MS = 10000, UNDO_MS = 60000 };
 /* ---------------------------------------------------------------- the queue */
 
 static void
-show_queued_move (GPtrArray *rows, const struct queue_row *move)
+show_queued_move (struct table *rows, const struct queue_row *move)
 {
-  GPtrArray *row = table_new_row (rows);
+  struct strings *row = table_new_row (rows);
 
   table_add (row, "%s", move->volume);
   table_add (row, "%s", move->from);
@@ -37,11 +37,11 @@ show_queued_move (GPtrArray *rows, const struct queue_row *move)
 static void
 show_queue (const struct queue_status *queue)
 {
-  g_autoptr (GPtrArray) rows = table_new ("VOLUME,FROM,TO,SIZE,STATE");
+  AUTO (table, rows) = table_new ("VOLUME,FROM,TO,SIZE,STATE");
 
   printf ("rebalance: %s\n", queue->text);
   vector_foreach (move, queue->moves)
-    show_queued_move (rows, move);
+    show_queued_move (&rows, move);
   if (queue->moves.count > 0)
     table_print (stdout, rows, "lllrl", 0);
   vector_foreach (move, queue->failed)
@@ -269,12 +269,12 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
     [REBALANCE_ROOM] = "makes room for the disk of a guest",
     [REBALANCE_FILL] = "evens out the pools",
   };
-  g_autoptr (GPtrArray) rows = table_new ("VOLUME,FROM,TO,SIZE,REASON");
+  AUTO (table, rows) = table_new ("VOLUME,FROM,TO,SIZE,REASON");
   uint64_t bytes = 0;
 
   for (size_t i = 0; i < plan->count; i++) {
     const struct rebalance_move *move = &plan->moves[i];
-    GPtrArray *row = table_new_row (rows);
+    struct strings *row = table_new_row (&rows);
 
     table_add (row, "%s", name_of (cluster, move->volume));
     table_add (row, "%s", view_name (cluster, move->from));
@@ -290,7 +290,7 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
 }
 
 static void
-add_room (GPtrArray *row, const struct place_host *host, unsigned pool)
+add_room (struct strings *row, const struct place_host *host, unsigned pool)
 {
   uint64_t total = host->total_bytes[pool], left = host->free_bytes[pool];
 
@@ -303,7 +303,7 @@ static void
 show_room (const struct cluster *cluster, const struct place_view *before)
 {
   AUTO (strings, pools) = pool_list_typed (cluster->pair);
-  g_autoptr (GPtrArray) rows = table_new ("HOST,POOL,FREE NOW,FREE AFTERWARDS");
+  AUTO (table, rows) = table_new ("HOST,POOL,FREE NOW,FREE AFTERWARDS");
 
   vector_foreach (name, pools)
     for (int i = 0; i < before->host_count; i++) {
@@ -311,7 +311,7 @@ show_room (const struct cluster *cluster, const struct place_view *before)
 
       if (before->hosts[i].total_bytes[pool] == 0)
         continue;
-      GPtrArray *row = table_new_row (rows);
+      struct strings *row = table_new_row (&rows);
 
       table_add (row, "%s", view_name (cluster, i));
       table_add (row, "%s", *name);

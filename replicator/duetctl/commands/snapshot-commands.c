@@ -66,14 +66,14 @@ warn_of_single_copies (struct snapshot_items all)
 }
 
 static void
-add_snapshot (GPtrArray *table, struct snapshot_items all,
+add_snapshot (struct table *table, struct snapshot_items all,
               const struct snapshot_item *snapshot)
 {
   char when[SIZE_TEXT], beside[SIZE_TEXT];
   bool here = snapshot->is_here;
   bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
-  GPtrArray *row = table_new_row (table);
+  struct strings *row = table_new_row (table);
 
   table_add (row, "%s", format_time (snapshot->time_ms / 1000, when));
   table_add (row, "%s", where);
@@ -88,11 +88,10 @@ add_snapshot (GPtrArray *table, struct snapshot_items all,
 static void
 show_snapshots (struct snapshot_items all)
 {
-  g_autoptr (GPtrArray)
-    table = table_new ("made,on,state,written,on disk,copies,name");
+  AUTO (table, table) = table_new ("made,on,state,written,on disk,copies,name");
 
   vector_foreach (snapshot, all)
-    add_snapshot (table, all, snapshot);
+    add_snapshot (&table, all, snapshot);
   table_print (stdout, table, "lllrrrl", 0);
   vector_foreach (snapshot, all) {
     CLEANUP_FREE char *ranges = snapshot_ranges_text (snapshot->damaged,

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "duetctl/commands.h"
 #include "duetctl/load/load.h"
+#include "health/world-file.h"
 
 enum { GUESTS_MS = 30000 }; /* Proxmox VE's files are slow to read */
 
@@ -21,7 +22,7 @@ struct top {
 };
 
 static void
-add_guests (struct top *top, GArray *volumes)
+add_guests (struct top *top, struct load_volumes volumes)
 {
   if (top->guests_ms == 0 || clock_ms () >= top->guests_ms + GUESTS_MS) {
     guest_disks_clear (&top->users);
@@ -30,10 +31,11 @@ add_guests (struct top *top, GArray *volumes)
     top->names = guests_read_names ();
     top->guests_ms = clock_ms ();
   }
-  load_foreach (load_volume, volume, volumes) {
-    volume->guest_id = guests_user_of (top->users, volume->name);
-    volume->guest_name = g_intern_string (
-      lists_get (top->names, files_text ("%u", volume->guest_id)));
+  vector_foreach (volume, volumes) {
+    unsigned id = guests_user_of (top->users, volume->name);
+    const char *name = lists_get (top->names, files_text ("%u", id));
+
+    volume->guest = (struct load_user){ name != NULL, id, name };
   }
 }
 
@@ -41,19 +43,22 @@ static bool
 has_arrivals (const struct load_samples *samples)
 {
   for (size_t i = 0; i < samples->count; i++)
-    load_foreach (load_arrival, arrival, samples->list[i].arrivals)
+    vector_foreach (arrival, samples->list[i].arrivals)
       if (arrival->rate != 0)
         return true;
   return false;
 }
 
+/* The result is valid until the next call. */
 static struct load
 measure (struct top *top)
 {
-  CLEANUP_SAMPLES struct load_samples samples = load_hosts_sample (&top->hosts);
-  g_autoptr (GArray) moves = has_arrivals (&samples) ? load_read_moves ()
-                                                     : NULL;
-  struct load load = load_combine (&samples, moves);
+  const struct load_samples *samples = load_hosts_sample (&top->hosts);
+  AUTO (saved_view, view) = {};
+
+  if (has_arrivals (samples))
+    world_file_load_typed (WORLD_CLUSTER, AS (saved_view, &view));
+  struct load load = load_combine (samples, view.jobs);
 
   add_guests (top, load.volumes);
   return load;
@@ -109,24 +114,26 @@ answer_other_host (void)
   struct load_sampler sampler = { .last_us = 0 };
 
   while (getchar () == '\n' && !ferror (stdout)) {
-    load_print_sample (load_sample (&sampler));
+    CLEANUP_FREE char *line = schema_dump (
+      AS (load_sample, load_sample (&sampler)));
+
+    puts (line);
     fflush (stdout);
   }
-  load_free_sample (&sampler.last);
+  load_sample_clear (&sampler.last);
   return EXIT_OK;
 }
 
 int
 run_top (const struct command_line *line)
 {
-  struct top top = { .users = NULL };
+  struct top top = {};
 
   if (is_given (line, OPTION_SECOND))
     return answer_other_host ();
   if (!load_hosts_open (&top.hosts, line->peer_via))
     return EXIT_REFUSED;
-  CLEANUP_SAMPLES struct load_samples first = load_hosts_sample (&top.hosts);
-
+  load_hosts_sample (&top.hosts);
   if (terminal_is_used () && !is_given (line, OPTION_JSON))
     refresh_until_end (&top);
   else {
@@ -134,7 +141,7 @@ run_top (const struct command_line *line)
     CLEANUP_LOAD struct load load = measure (&top);
 
     if (is_given (line, OPTION_JSON))
-      load_show_json (&load);
+      terminal_show_json_typed (AS (load, &load));
     else
       load_show (&load, 0, 0);
   }

@@ -187,12 +187,12 @@ static int
 restart_running (const char *pattern, bool always, struct restarts *restarts)
 {
   char error[CONF_ERROR];
-  g_autoptr (GPtrArray) nodes = running_nodes_list (pattern, error);
+  AUTO (running_nodes, nodes) = running_nodes_list (pattern, error);
   bool complete = error[0] == '\0', found = false;
   int first = EXIT_OK;
 
-  for (size_t i = 0; i < nodes->len && !restarts->has_lost_node; i++) {
-    const struct running_node *node = nodes->pdata[i];
+  for (size_t i = 0; i < nodes.count && !restarts->has_lost_node; i++) {
+    const struct running_node *node = &nodes.at[i];
     int status = EXIT_USAGE;
 
     if (node->is_alias)
@@ -206,7 +206,7 @@ restart_running (const char *pattern, bool always, struct restarts *restarts)
     first = first != EXIT_OK ? first : status;
     found = true;
   }
-  if (restarts->has_lost_node && nodes->len > 1)
+  if (restarts->has_lost_node && nodes.count > 1)
     complain (
       "no further node is restarted, because it might not start either.");
   if (!complete)

@@ -10,14 +10,14 @@
 #define SAME_PROBLEM_US (UINT64_C (5) * 60 * 1000000)
 
 void
-history_add (GArray *events, struct journal_event event)
+history_add (struct history_events *events, struct journal_event event)
 {
-  event.kind = g_intern_string (event.kind);
-  event.text = g_intern_string (event.text);
-  event.volume = g_intern_string (event.volume);
-  event.subject = g_intern_string (event.subject);
-  event.host = g_intern_string (event.host);
-  g_array_append_val (events, event);
+  event.kind = lists_copy_text (event.kind);
+  event.text = lists_copy_text (event.text);
+  event.volume = lists_copy_text (event.volume);
+  event.subject = lists_copy_text (event.subject);
+  event.host = lists_copy_text (event.host);
+  vector_add (events, event);
 }
 
 static int
@@ -27,44 +27,45 @@ compare_events (const void *a, const void *b)
 
   if (x->time_us != y->time_us)
     return x->time_us < y->time_us ? -1 : 1;
-  if (x->host != y->host)
-    return strcmp (x->host, y->host);
-  if (x->kind != y->kind)
-    return strcmp (x->kind, y->kind);
-  return x->volume != y->volume ? g_strcmp0 (x->volume, y->volume)
-                                : strcmp (x->text, y->text);
+  int order = strcmp (x->host, y->host);
+
+  if (order == 0)
+    order = strcmp (x->kind, y->kind);
+  if (order == 0)
+    order = strcmp (x->volume != NULL ? x->volume : "",
+                    y->volume != NULL ? y->volume : "");
+  return order != 0 ? order : strcmp (x->text, y->text);
 }
 
-/* LAST has the newest listed event of each problem. */
+/* Does EVENT repeat the newest one in LISTED about the same problem? */
 static bool
-is_known_problem (GHashTable *last, struct journal_event *event)
+is_known_problem (struct history_events listed,
+                  const struct journal_event *event)
 {
-  if (event->subject == NULL)
-    return false;
-  const struct journal_event *before = g_hash_table_lookup (last,
-                                                            event->subject);
+  for (size_t i = listed.count; event->subject != NULL && i-- > 0;) {
+    const struct journal_event *before = &listed.at[i];
 
-  if (before != NULL && before->kind == event->kind &&
-      event->time_us - before->time_us < SAME_PROBLEM_US)
-    return true;
-  g_hash_table_insert (last, (void *) event->subject, event);
+    if (event->time_us - before->time_us >= SAME_PROBLEM_US)
+      break;
+    if (before->subject != NULL &&
+        strcmp (before->subject, event->subject) == 0)
+      return strcmp (before->kind, event->kind) == 0;
+  }
   return false;
 }
 
-GArray *
-history_merge (const GArray *events)
+struct history_events
+history_merge (struct history_events events)
 {
-  g_autoptr (GArray) sorted = g_array_copy ((GArray *) events);
-  g_autoptr (GHashTable) last = g_hash_table_new (NULL, NULL);
-  const struct journal_event *previous = NULL;
-  GArray *merged = history_new ();
+  CLEANUP_VECTOR struct history_events sorted = {};
+  struct history_events merged = {};
 
-  g_array_sort (sorted, compare_events);
-  history_foreach (event, sorted) {
-    if ((previous == NULL || compare_events (previous, event) != 0) &&
-        !is_known_problem (last, event))
-      g_array_append_val (merged, *event);
-    previous = event;
-  }
+  vector_foreach (event, events)
+    vector_add (&sorted, *event);
+  vector_sort (sorted, compare_events);
+  vector_foreach (event, sorted)
+    if ((event == sorted.at || compare_events (event - 1, event) != 0) &&
+        !is_known_problem (merged, event))
+      history_add (&merged, *event);
   return merged;
 }

@@ -52,9 +52,9 @@ history_note_problems (const struct findings *before,
 }
 
 bool
-history_store_copies (const GArray *events)
+history_store_copies (struct history_events events)
 {
-  history_foreach (event, events)
+  vector_foreach (event, events)
     if (!journal_store (event))
       return fail_with (false,
                         "the journal takes no entries: %s.  See: systemctl "

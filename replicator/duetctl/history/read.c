@@ -25,9 +25,23 @@ history_this_host (void)
   return name;
 }
 
+/* The present entry of JOURNAL.  TEXTS owns what was read of it. */
+struct entry {
+  sd_journal *journal;
+  struct strings texts;
+};
+
+/* Takes TEXT. */
+static const char *
+keep (struct entry *entry, char *text)
+{
+  vector_add (&entry->texts, text);
+  return text;
+}
+
 /* Returns the volume of a unit such as duet@VOLUME.service, or NULL. */
 static const char *
-volume_of_unit (const char *unit)
+volume_of_unit (struct entry *entry, const char *unit)
 {
   static const char *const prefixes[] = { "duet@", "duetproxy@" };
   const char *end = strrchr (unit, '.');
@@ -36,25 +50,25 @@ volume_of_unit (const char *unit)
     const char *name = unit + strlen (prefixes[i]);
 
     if (strncmp (unit, prefixes[i], strlen (prefixes[i])) == 0)
-      return g_intern_string (files_text ("%.*s", (int) (end - name), name));
+      return keep (entry, format_text ("%.*s", (int) (end - name), name));
   }
   return NULL;
 }
 
-/* Returns the interned field NAME of the present entry, or else FALLBACK. */
+/* Returns the field NAME of ENTRY, or else FALLBACK. */
 static const char *
-get_field (sd_journal *journal, const char *name, const char *fallback)
+get_field (struct entry *entry, const char *name, const char *fallback)
 {
-  g_autofree char *value = journal_entry_get (journal, name);
+  char *value = journal_entry_get (entry->journal, name);
 
-  return value != NULL ? g_intern_string (value) : fallback;
+  return value != NULL ? keep (entry, value) : fallback;
 }
 
 /* Any user can write to the journal. */
 static bool
-is_trusted (sd_journal *journal)
+is_trusted (struct entry *entry)
 {
-  const char *sender = get_field (journal, "_UID", "");
+  const char *sender = get_field (entry, "_UID", "");
   static char duet[24];
 
   if (duet[0] == '\0') {
@@ -64,44 +78,44 @@ is_trusted (sd_journal *journal)
   }
   return strcmp (sender, "0") == 0 ||
     (strcmp (sender, duet) == 0 &&
-     get_field (journal, "DUET_HOST", NULL) == NULL);
+     get_field (entry, "DUET_HOST", NULL) == NULL);
 }
 
 static struct journal_event
-parse_own (sd_journal *journal)
+parse_own (struct entry *entry)
 {
-  const char *unit = get_field (journal, "_SYSTEMD_UNIT", "");
+  const char *unit = get_field (entry, "_SYSTEMD_UNIT", "");
 
   return (struct journal_event){
-    .time_us = strtoull (get_field (journal, "DUET_TIME_US", ""), NULL, 10),
-    .host = get_field (journal, "DUET_HOST", history_this_host ()),
-    .kind = get_field (journal, "DUET_KIND", ""),
-    .volume = get_field (journal, "DUET_VOLUME", volume_of_unit (unit)),
-    .subject = get_field (journal, "DUET_SUBJECT", NULL),
-    .text = get_field (journal, "MESSAGE", ""),
+    .time_us = strtoull (get_field (entry, "DUET_TIME_US", ""), NULL, 10),
+    .host = get_field (entry, "DUET_HOST", history_this_host ()),
+    .kind = get_field (entry, "DUET_KIND", ""),
+    .volume = get_field (entry, "DUET_VOLUME", volume_of_unit (entry, unit)),
+    .subject = get_field (entry, "DUET_SUBJECT", NULL),
+    .text = get_field (entry, "MESSAGE", ""),
   };
 }
 
 static void
-add_of_systemd (GArray *events, sd_journal *journal, const char *id,
-                uint64_t time_us)
+add_of_systemd (struct history_events *events, struct entry *entry,
+                const char *id, uint64_t time_us)
 {
   struct journal_event event = { .time_us = time_us,
                                  .host = history_this_host (),
                                  .kind = KIND_HOST };
-  const char *unit = get_field (journal, "UNIT", "");
+  const char *unit = get_field (entry, "UNIT", "");
   char text[PATH_MAX];
 
   if (strcmp (id, STARTUP_FINISHED) == 0)
     event.text = "this host has started";
   else if (strcmp (id, UNIT_STARTED) == 0)
     event.text = "this host shuts down";
-  else if ((event.volume = volume_of_unit (unit)) == NULL)
+  else if ((event.volume = volume_of_unit (entry, unit)) == NULL)
     return;
   else {
     event.kind = KIND_FAILURE;
     event.text = files_format (text, "%s has ended with the result %s", unit,
-                               get_field (journal, "UNIT_RESULT", ""));
+                               get_field (entry, "UNIT_RESULT", ""));
   }
   history_add (events, event);
 }
@@ -131,44 +145,41 @@ select_entries (sd_journal *journal)
 
 /* Adds the present entry, unless it is no event, or is too old. */
 static void
-add_entry (GArray *events, sd_journal *journal, uint64_t since_s)
+add_entry (struct history_events *events, sd_journal *journal, uint64_t since_s)
 {
   uint64_t time_us = 0;
 
   sd_journal_get_realtime_usec (journal, &time_us);
   if (time_us / 1000000 < since_s)
     return;
-  const char *id = get_field (journal, "MESSAGE_ID", "");
+  struct entry entry = { .journal = journal };
+  const char *id = get_field (&entry, "MESSAGE_ID", "");
 
   if (strcmp (id, JOURNAL_MESSAGE_ID) != 0)
-    add_of_systemd (events, journal, id, time_us);
-  else if (is_trusted (journal))
-    history_add (events, parse_own (journal));
+    add_of_systemd (events, &entry, id, time_us);
+  else if (is_trusted (&entry))
+    history_add (events, parse_own (&entry));
+  strings_clear (&entry.texts);
 }
 
 /* The newest entry comes first, so that the limit cuts off the oldest ones.  An
  * old date ends nothing, because the clock may have been wrong for a while.
  */
-GArray *
-history_read (const struct history_query *query, const char **newest)
+bool
+history_read (const struct history_query *query, struct history_events *events,
+              char **newest)
 {
   CLEANUP_JOURNAL sd_journal *journal = NULL;
 
   if (sd_journal_open (&journal, SD_JOURNAL_LOCAL_ONLY) < 0 ||
       !select_entries (journal))
-    return fail_with (NULL, "the journal cannot be read: see journalctl.");
-  GArray *events = history_new ();
-
-  while (events->len < query->count && sd_journal_previous (journal) > 0 &&
+    return fail_with (false, "the journal cannot be read: see journalctl.");
+  while (events->count < query->count && sd_journal_previous (journal) > 0 &&
          (query->after == NULL ||
           sd_journal_test_cursor (journal, query->after) <= 0)) {
-    CLEANUP_FREE char *cursor = NULL;
-
-    if (newest != NULL && sd_journal_get_cursor (journal, &cursor) >= 0) {
-      *newest = g_intern_string (cursor);
+    if (newest != NULL && sd_journal_get_cursor (journal, newest) >= 0)
       newest = NULL;
-    }
     add_entry (events, journal, query->since_s);
   }
-  return events;
+  return true;
 }

@@ -5,6 +5,7 @@
  * receiver, a file has the journal's cursor of the last entry that it has got.
  * If that is lost, the receiver gets events twice, and merge.c drops them.
  */
+#include "duetctl/host/world-store.h"
 #include "duetctl/run/reach.h"
 #include "history.h"
 #include "net/time-limits.h"
@@ -20,33 +21,37 @@ enum {
   PROXMOX_MS = 20000,
 };
 
-/* Returns a new list of this host's events since CURSOR, which may be NULL.
- * Returns NULL if the journal cannot be read.
+/* Sets EVENTS to those of this host since CURSOR, which may be NULL.  Returns
+ * false if the journal cannot be read.
  */
-static GArray *
-list_new (const char *cursor)
+static bool
+list_new (const char *cursor, struct history_events *events)
 {
-  g_autoptr (GArray) all = history_read (
-    &(struct history_query){ .after = cursor, .count = SHARED_MAX }, NULL);
-  g_autoptr (GArray) own = history_new ();
+  AUTO (history_events, all) = {};
+  CLEANUP_VECTOR struct history_events own = {};
 
-  if (all == NULL)
-    return NULL;
-  history_foreach (event, all)
+  if (!history_read (
+        &(struct history_query){ .after = cursor, .count = SHARED_MAX }, &all,
+        NULL))
+    return false;
+  vector_foreach (event, all)
     if (strcmp (event->host, history_this_host ()) == 0)
-      g_array_append_val (own, *event);
-  return history_merge (own);
+      vector_add (&own, *event);
+  *events = history_merge (own);
+  return true;
 }
 
 static bool
 send_to_host (const char *via, const struct conf_node *node,
-              const GArray *events)
+              struct history_events events)
 {
-  if (events->len == 0)
+  if (events.count == 0)
     return true;
   if (!reach_has_ssh (node))
     return false;
-  CLEANUP_FREE char *text = history_format_events (events);
+  const struct history_message request = { .events = events,
+                                           .has_events = true };
+  CLEANUP_FREE char *text = schema_dump (AS (history_message, &request));
   const char *const *command = remote_command (via, node,
                                                WORDS ("history", "--second"));
   CLEANUP_FREE char *answer = command != NULL
@@ -57,7 +62,7 @@ send_to_host (const char *via, const struct conf_node *node,
 }
 
 static bool
-send_to_proxmox (const GArray *events)
+send_to_proxmox (struct history_events events)
 {
   static const char script[] =
     "while (<STDIN>) { chomp; my ($level, $text) = split / /, $_, 2; "
@@ -65,7 +70,7 @@ send_to_proxmox (const GArray *events)
   CLEANUP_FREE char *lines = NULL;
   size_t count = 0;
 
-  history_foreach (event, events) {
+  vector_foreach (event, events) {
     const char *kind = event->kind;
 
     if ((journal_is_important (kind) || strcmp (kind, KIND_RESOLVED) == 0) &&
@@ -86,31 +91,38 @@ send_to_proxmox (const GArray *events)
   return lines == NULL || answer != NULL;
 }
 
+/* Saves the newest EVENTS for the cluster's page, if they have changed. */
 static void
-publish_newest (const GArray *events)
+publish_newest (struct history_events events)
 {
-  g_autoptr (GArray) merged = history_merge (events);
-  g_autoptr (GArray) newest = history_tell (merged);
+  AUTO (history_events, merged) = history_merge (events);
+  AUTO (history_events, lines) = history_tell (merged);
+  AUTO (raw, before) = {};
+  struct history_events newest = lines;
 
-  if (newest->len > PAGE_EVENTS)
-    g_array_remove_range (newest, 0, newest->len - PAGE_EVENTS);
-  history_publish (newest);
+  if (lines.count > PAGE_EVENTS)
+    newest = (struct history_events){ lines.at + lines.count - PAGE_EVENTS,
+                                      PAGE_EVENTS };
+  world_file_load_typed (WORLD_HISTORY, AS (raw, &before));
+  if (!schema_equal (AS (raw, &before), AS (history_events, &newest)))
+    world_store_typed (WORLD_HISTORY, AS (history_events, &newest));
 }
 
 /* NODE is NULL for Proxmox VE.  Returns true if its cursor has changed. */
 static bool
-update_receiver (GHashTable *cursors, const char *newest,
+update_receiver (struct pairs *cursors, const char *newest,
                  const struct conf_node *node)
 {
-  const char *name = g_intern_string (node != NULL ? node->name : PROXMOX);
-  const char *cursor = g_hash_table_lookup (cursors, name);
-  g_autoptr (GArray) events = cursor != newest ? list_new (cursor) : NULL;
+  const char *name = node != NULL ? node->name : PROXMOX;
+  const char *cursor = lists_get (*cursors, name);
+  AUTO (history_events, events) = {};
 
-  if (events == NULL ||
+  if ((cursor != NULL && strcmp (cursor, newest) == 0) ||
+      !list_new (cursor, &events) ||
       !(node != NULL ? send_to_host (remote_default_via (), node, events)
                      : send_to_proxmox (events)))
     return false;
-  g_hash_table_insert (cursors, (void *) name, (void *) newest);
+  lists_set (cursors, name, newest);
   return true;
 }
 
@@ -119,22 +131,25 @@ history_share (const char *path)
 {
   if (getenv ("DUET_CONF_DIR") != NULL || !is_volume (PAIR_NAME))
     return;
-  const char *newest = NULL;
-  g_autoptr (GArray) events = history_read (
-    &(struct history_query){ .count = CONF_HOSTS * PAGE_EVENTS }, &newest);
+  CLEANUP_FREE char *newest = NULL;
+  AUTO (history_events, events) = {};
+  AUTO (pairs, cursors) = {};
+
+  history_read (&(struct history_query){ .count = CONF_HOSTS * PAGE_EVENTS },
+                &events, &newest);
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   const char *via = remote_default_via ();
-  g_autoptr (GHashTable) cursors = history_load_cursors (path);
   bool has_changed = false;
 
   if (newest == NULL)
     return;
+  files_load_typed (path, AS (pairs, &cursors));
   publish_newest (events);
   if (files_exists (PROXMOX_LOG))
-    has_changed = update_receiver (cursors, newest, NULL);
+    has_changed = update_receiver (&cursors, newest, NULL);
   if (via != NULL && strcmp (via, "none") != 0)
     volume_foreach_other (node, pair)
-      has_changed |= update_receiver (cursors, newest, node);
+      has_changed |= update_receiver (&cursors, newest, node);
   if (has_changed)
-    history_save_cursors (path, cursors);
+    files_save_typed (path, AS (pairs, &cursors));
 }

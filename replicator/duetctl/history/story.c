@@ -20,25 +20,36 @@ is_pause (const struct journal_event *event)
   return strcmp (event->kind, KIND_PAUSE) == 0;
 }
 
+/* It borrows the texts of its events. */
 struct line {
   struct journal_event event;
   uint64_t last_us;
-  GPtrArray *volumes;
+  struct strings volumes;
 };
+
+VECTOR (lines, struct line);
+
+static bool
+is_alike (const struct journal_event *a, const struct journal_event *b)
+{
+  return strcmp (a->host, b->host) == 0 && strcmp (a->kind, b->kind) == 0 &&
+    (is_pause (a) || strcmp (a->text, b->text) == 0);
+}
 
 /* A second event of the same volume belongs to another incident. */
 static bool
-continues (const struct line *line, const struct journal_event *event)
+ends_before (const struct line *line, const struct journal_event *event)
 {
-  return line != NULL && event->time_us - line->last_us <= GAP_US &&
-    !g_ptr_array_find (line->volumes, event->volume, NULL);
+  return event->time_us - line->last_us > GAP_US ||
+    (is_alike (&line->event, event) &&
+     lists_has_text (line->volumes, event->volume));
 }
 
 /* Resyncs are listed when the last one has begun or ended. */
 static void
 extend (struct line *line, const struct journal_event *event)
 {
-  g_ptr_array_add (line->volumes, (void *) event->volume);
+  vector_add (&line->volumes, event->volume);
   line->last_us = event->time_us;
   if (strcmp (event->kind, KIND_RESYNC) == 0)
     line->event.time_us = event->time_us;
@@ -49,51 +60,52 @@ extend (struct line *line, const struct journal_event *event)
 
 /* Adds LINE to EVENTS, and frees its volumes. */
 static void
-finish (struct line *line, GArray *events)
+finish (struct line *line, struct history_events *events)
 {
-  g_autoptr (GPtrArray) volumes = line->volumes;
+  CLEANUP_VECTOR struct strings volumes = line->volumes;
   struct journal_event event = line->event;
   CLEANUP_FREE char *text = format_text ("%s%s", event.text,
                                          is_pause (&event) ? " at most" : "");
   char count[PATH_MAX];
 
-  if (volumes->len > 1) {
-    for (unsigned i = 0; i < volumes->len; i++)
-      format_append (&text, i == 0 ? ".  Volumes: %s" : ", %s",
-                     (const char *) volumes->pdata[i]);
+  if (volumes.count > 1) {
+    for (size_t i = 0; i < volumes.count; i++)
+      format_append (&text, i == 0 ? ".  Volumes: %s" : ", %s", volumes.at[i]);
     event.text = text;
-    event.volume = files_format (count, "%u volumes", volumes->len);
+    event.volume = files_format (count, "%zu volumes", volumes.count);
   }
   history_add (events, event);
 }
 
-GArray *
-history_tell (const GArray *events)
+/* Returns the line for EVENT.  Moves the lines that have ended to TOLD. */
+static struct line *
+find_line (struct lines *open, const struct journal_event *event,
+           struct history_events *told)
 {
-  g_autofree struct line *lines = g_new (struct line, events->len);
-  g_autoptr (GHashTable) open = g_hash_table_new (NULL, NULL);
-  g_autoptr (GArray) told = history_new ();
-  size_t count = 0;
-
-  history_foreach (event, events) {
-    if (event->volume == NULL || event->subject != NULL) {
-      g_array_append_val (told, *event);
-      continue;
+  for (size_t i = open->count; i-- > 0;)
+    if (ends_before (&open->at[i], event)) {
+      finish (&open->at[i], told);
+      vector_remove (open, i);
     }
-    /* Events with the same key can share a line. */
-    const char *key = g_intern_string (
-      files_text ("%s %s %s", event->host, event->kind,
-                  is_pause (event) ? "" : event->text));
-    struct line *line = g_hash_table_lookup (open, key);
+  vector_foreach (line, *open)
+    if (is_alike (&line->event, event))
+      return line;
+  vector_add (open, (struct line){ .event = *event });
+  return &open->at[open->count - 1];
+}
 
-    if (!continues (line, event)) {
-      line = &lines[count++];
-      *line = (struct line){ .event = *event, .volumes = g_ptr_array_new () };
-      g_hash_table_insert (open, (void *) key, line);
-    }
-    extend (line, event);
-  }
-  for (size_t i = 0; i < count; i++)
-    finish (&lines[i], told);
+struct history_events
+history_tell (struct history_events events)
+{
+  CLEANUP_VECTOR struct lines open = {};
+  AUTO (history_events, told) = {};
+
+  vector_foreach (event, events)
+    if (event->volume == NULL || event->subject != NULL)
+      history_add (&told, *event);
+    else
+      extend (find_line (&open, event, &told), event);
+  vector_foreach (line, open)
+    finish (line, &told);
   return history_merge (told);
 }

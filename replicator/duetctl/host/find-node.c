@@ -179,10 +179,10 @@ find_only_node (char name[CONF_VOLUME])
 
   /* If the configuration cannot be read, the default sockets are still listed.
    */
-  g_autoptr (GPtrArray) nodes = running_nodes_list (NULL, error);
+  AUTO (running_nodes, nodes) = running_nodes_list (NULL, error);
 
-  for (size_t i = 0; i < nodes->len && count < NODES_MAX; i++) {
-    const struct running_node *node = nodes->pdata[i];
+  for (size_t i = 0; i < nodes.count && count < NODES_MAX; i++) {
+    const struct running_node *node = &nodes.at[i];
 
     if (has_name (node))
       names[count++] = node->volume;

@@ -13,6 +13,12 @@
 
 #define SOCKET "/control"
 
+#define SELF running_node
+static SCHEMA_STRUCT (running_node, TUPLE, FIELD (volume, NULL),
+                      FIELD (socket, NULL));
+#undef SELF
+SCHEMA_VECTOR (running_nodes, LIST, running_node);
+
 /* Returns the volume whose unit has created the socket PATH, or NULL.  The
  * caller frees the result.
  */
@@ -31,59 +37,41 @@ volume_of (const char *path)
 }
 
 static void
-free_node (void *argument)
-{
-  struct running_node *node = argument;
-
-  g_free (node->volume);
-  g_free (node->socket);
-  g_free (node);
-}
-
-/* Copies VOLUME and SOCKET. */
-static void
-add_node (GPtrArray *nodes, const char *volume, const char *socket,
-          bool is_alias)
-{
-  struct running_node node = { g_strdup (volume), g_strdup (socket), is_alias };
-
-  g_ptr_array_add (nodes, g_memdup2 (&node, sizeof node));
-}
-
-static void
-add_matching (GPtrArray *nodes, const char *pattern)
+add_matching (struct running_nodes *nodes, const char *pattern)
 {
   AUTO (strings, paths) = files_glob_typed (pattern);
 
-  vector_foreach (path, paths) {
-    CLEANUP_FREE char *volume = volume_of (*path);
-
-    add_node (nodes, volume, *path, false);
-  }
+  vector_foreach (path, paths)
+    vector_add (nodes,
+                (struct running_node){ volume_of (*path),
+                                       format_text ("%s", *path), false });
 }
 
 /* Adds the node of VOLUME, if it runs and has set its own control=. */
 static void
-add_configured (GPtrArray *nodes, const struct volume *volume)
+add_configured (struct running_nodes *nodes, const struct volume *volume)
 {
   CLEANUP_FREE char *path = volume_control (volume->name, volume->conf);
   CLEANUP_FREE char *owner = path != NULL ? volume_of (path) : NULL;
 
   if (path != NULL && access (path, F_OK) == 0 &&
       (owner == NULL || strcmp (owner, volume->name) != 0))
-    add_node (nodes, volume->name, path, owner != NULL);
+    vector_add (nodes,
+                (struct running_node){ format_text ("%s", volume->name),
+                                       format_text ("%s", path),
+                                       owner != NULL });
 }
 
-GPtrArray *
+struct running_nodes
 running_nodes_list (const char *pattern, char error[CONF_ERROR])
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  GPtrArray *nodes = g_ptr_array_new_with_free_func (free_node);
+  struct running_nodes nodes = {};
 
   if (pattern != NULL || volumes_read (&volumes, error))
     error[0] = '\0';
-  add_matching (nodes, pattern != NULL ? pattern : RUN_FOLDER "*" SOCKET);
+  add_matching (&nodes, pattern != NULL ? pattern : RUN_FOLDER "*" SOCKET);
   for (size_t i = 0; i < volumes.count; i++)
-    add_configured (nodes, &volumes.list[i]);
+    add_configured (&nodes, &volumes.list[i]);
   return nodes;
 }

@@ -47,7 +47,7 @@ weight_of (const struct part *part)
 static bool
 has_state (const struct part *node, const char *state)
 {
-  return g_strcmp0 (node->self.state, state) == 0;
+  return node->self.state != NULL && strcmp (node->self.state, state) == 0;
 }
 
 static struct parts
@@ -56,7 +56,8 @@ find_parts (const struct load_samples *samples, const char *name)
   struct parts parts = { .server.host = NULL };
 
   for (size_t i = 0; i < samples->count; i++) {
-    const struct load_entry *entry = load_find_entry (&samples->list[i], name);
+    const struct load_entry *entry = vector_find (samples->list[i].entries,
+                                                  volume, name);
 
     if (entry == NULL)
       continue;
@@ -81,7 +82,10 @@ find_parts (const struct load_samples *samples, const char *name)
 static void
 find_slowness (struct load_volume *volume, const struct parts *parts)
 {
-  const union load_figures *server = &parts->server.self.rates;
+  static const char *const places[] = { [SLOW_DISK] = "disk",
+                                        [SLOW_OTHER_DISK] = "other disk",
+                                        [SLOW_NETWORK] = "network" };
+  const struct load_figures *server = &parts->server.self.rates;
   struct slow_times times = {
     .read_us = server->requests[PROXY_READ].us,
     .write_us = server->requests[PROXY_WRITE].us +
@@ -99,11 +103,14 @@ find_slowness (struct load_volume *volume, const struct parts *parts)
   if (!is_slow || parts->server.host == NULL ||
       (has_state (&parts->server, "primary") && parts->other.host == NULL))
     return;
-  volume->is_slow = true;
-  volume->cause = slow_find_cause (&times);
-  if (volume->cause.place != SLOW_NETWORK)
-    volume->slow_host = volume->cause.place == SLOW_DISK ? parts->server.host
-                                                         : parts->other.host;
+  struct slow_cause cause = slow_find_cause (&times);
+
+  volume->slow = (struct load_slowness){ .exists = true,
+                                         .where = places[cause.place],
+                                         .percent = cause.percent };
+  if (cause.place != SLOW_NETWORK)
+    volume->slow.host = cause.place == SLOW_DISK ? parts->server.host
+                                                 : parts->other.host;
 }
 
 static struct load_volume
@@ -129,6 +136,9 @@ describe_volume (const char *name, const struct parts *parts)
     *requests = requests_of (guest, kind);
     requests->us = requests->count != 0 ? requests->us / requests->count : 0;
   }
+  volume.has_both = volume.host != NULL && volume.server != NULL;
+  volume.reads_locally = volume.has_both &&
+    names_is_host (volume.host, volume.server);
   find_slowness (&volume, parts);
   return volume;
 }
@@ -149,15 +159,13 @@ compare_volumes (const void *a, const void *b)
 
 /* Adds the place if it is new.  The result is valid until the next call. */
 static struct load_place *
-find_place (GArray *places, const char *host, const char *name)
+find_place (struct load_places *places, const char *host, const char *name)
 {
-  load_foreach (load_place, place, places)
+  vector_foreach (place, *places)
     if (strcmp (place->host, host) == 0 && strcmp (place->name, name) == 0)
       return place;
-  struct load_place fresh = { .host = host, .name = name };
-
-  g_array_append_val (places, fresh);
-  return &g_array_index (places, struct load_place, places->len - 1);
+  vector_add (places, (struct load_place){ .host = host, .name = name });
+  return &places->at[places->count - 1];
 }
 
 static void
@@ -173,11 +181,11 @@ static void
 add_node (struct load *load, const struct part *node, const struct part *peer,
           enum load_share share)
 {
-  const union load_figures *rates = &node->self.rates;
+  const struct load_figures *rates = &node->self.rates;
 
   if (node->host == NULL)
     return;
-  struct load_place *pool = find_place (load->pools, node->host, node->pool);
+  struct load_place *pool = find_place (&load->pools, node->host, node->pool);
 
   pool->read_bytes += requests_of (node, PROXY_READ).bytes;
   pool->write_bytes += requests_of (node, PROXY_WRITE).bytes +
@@ -185,10 +193,12 @@ add_node (struct load *load, const struct part *node, const struct part *peer,
   add_work (pool, share, rates->work_read_bytes, rates->work_written_bytes);
   if (peer->host == NULL)
     return;
-  struct load_place *link = find_place (load->links, node->host, peer->host);
+  struct load_place *link = find_place (&load->links, node->host, peer->host);
 
   link->write_bytes += rates->sent_bytes;
-  link->share_bytes[share] += MIN (rates->work_sent_bytes, rates->sent_bytes);
+  link->share_bytes[share] += rates->work_sent_bytes < rates->sent_bytes
+    ? rates->work_sent_bytes
+    : rates->sent_bytes;
 }
 
 static void
@@ -201,14 +211,14 @@ add_volume (struct load *load, const struct load_samples *samples,
                                                      : SHARE_RESYNC;
   const char *guest = parts.proxy.host, *server = parts.server.host;
 
-  g_array_append_val (load->volumes, volume);
+  vector_add (&load->volumes, volume);
   add_node (load, &parts.server, &parts.other, share);
   add_node (load, &parts.other, &parts.server, share);
   if (guest == NULL || server == NULL || strcmp (guest, server) == 0)
     return;
-  find_place (load->links, guest, server)
+  find_place (&load->links, guest, server)
     ->write_bytes += requests_of (&parts.proxy, PROXY_WRITE).bytes;
-  find_place (load->links, server, guest)
+  find_place (&load->links, server, guest)
     ->write_bytes += requests_of (&parts.proxy, PROXY_READ).bytes;
 }
 
@@ -222,32 +232,39 @@ find_host (const struct load_samples *samples, const char *host)
   return NULL;
 }
 
+static bool
+is_move_to (const struct view_job *job, const char *host)
+{
+  return strcmp (job->kind, "move") == 0 && names_is_host (job->to, host);
+}
+
 /* The moves to the host of one sample count as equally fast. */
 static void
 add_moves (struct load *load, const struct load_samples *samples,
-           const GArray *moves, const struct load_sample *to)
+           struct view_jobs jobs, const struct load_sample *to)
 {
   uint64_t bytes = 0, count = 0;
 
-  load_foreach (load_arrival, arrival, to->arrivals) {
+  vector_foreach (arrival, to->arrivals) {
     bytes += arrival->rate;
     if (arrival->rate != 0)
-      add_work (find_place (load->pools, to->host, arrival->pool), SHARE_MOVE,
+      add_work (find_place (&load->pools, to->host, arrival->pool), SHARE_MOVE,
                 0, arrival->rate);
   }
-  load_foreach (load_move, move, moves)
-    count += names_is_host (move->to, to->host);
-  load_foreach (load_move, move, moves) {
+  vector_foreach (move, jobs)
+    count += is_move_to (move, to->host);
+  vector_foreach (move, jobs) {
     const struct load_sample *from = find_host (samples, move->from);
 
-    if (count == 0 || from == NULL || !names_is_host (move->to, to->host))
+    if (count == 0 || from == NULL || !is_move_to (move, to->host))
       continue;
-    const struct load_entry *entry = load_find_entry (from, move->volume);
+    const struct load_entry *entry = vector_find (from->entries, volume,
+                                                  move->volume);
 
-    add_work (find_place (load->links, from->host, to->host), SHARE_MOVE, 0,
+    add_work (find_place (&load->links, from->host, to->host), SHARE_MOVE, 0,
               bytes / count);
     if (entry != NULL)
-      add_work (find_place (load->pools, from->host, entry->pool), SHARE_MOVE,
+      add_work (find_place (&load->pools, from->host, entry->pool), SHARE_MOVE,
                 bytes / count, 0);
   }
 }
@@ -261,42 +278,46 @@ compare_places (const void *a, const void *b)
   return order != 0 ? order : strcmp (x->name, y->name);
 }
 
-uint64_t
-load_percent (const struct load_place *place, enum load_share share)
+static void
+complete_places (struct load_places places, bool are_links)
 {
-  uint64_t total = place->read_bytes + place->write_bytes;
+  vector_foreach (place, places) {
+    uint64_t total = place->read_bytes + place->write_bytes;
 
-  return total != 0 ? place->share_bytes[share] * 100 / total : 0;
+    place->is_link = are_links;
+    place->is_pool = !are_links;
+    for (enum load_share share = 0; share < SHARES && total != 0; share++)
+      place->percent[share] = place->share_bytes[share] * 100 / total;
+  }
+  vector_sort (places, compare_places);
 }
 
 struct load
-load_combine (const struct load_samples *samples, const GArray *moves)
+load_combine (const struct load_samples *samples, struct view_jobs jobs)
 {
-  g_autoptr (GHashTable) names = g_hash_table_new (NULL, NULL);
-  struct load load = { .volumes = load_new_list (load_volume),
-                       .pools = load_new_list (load_place),
-                       .links = load_new_list (load_place) };
+  struct load load = {};
 
   for (size_t i = 0; i < samples->count; i++) {
     const struct load_sample *sample = &samples->list[i];
 
-    load_foreach (load_entry, entry, sample->entries)
-      if (g_hash_table_add (names, (void *) entry->volume))
+    vector_foreach (entry, sample->entries)
+      if (vector_find (load.volumes, name, entry->volume) == NULL)
         add_volume (&load, samples, entry->volume);
-    add_moves (&load, samples, moves, sample);
-    if (sample->entries == NULL || sample->is_older)
-      load.missing_hosts[load.missing_count++] = sample->host;
+    add_moves (&load, samples, jobs, sample);
+    if (!sample->exists || sample->is_older)
+      vector_add (&load.missing_hosts, sample->host);
   }
-  g_array_sort (load.volumes, compare_volumes);
-  g_array_sort (load.pools, compare_places);
-  g_array_sort (load.links, compare_places);
+  vector_sort (load.volumes, compare_volumes);
+  complete_places (load.pools, false);
+  complete_places (load.links, true);
   return load;
 }
 
 void
 load_free (struct load *load)
 {
-  g_array_unref (load->volumes);
-  g_array_unref (load->pools);
-  g_array_unref (load->links);
+  vector_free (&load->volumes);
+  vector_free (&load->pools);
+  vector_free (&load->links);
+  vector_free (&load->missing_hosts);
 }

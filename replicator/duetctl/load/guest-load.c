@@ -1,12 +1,47 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * guest-load.c: reads the totals of this host's guests, and computes their
- * rates.  json.c keeps the totals between two calls.
+ * rates.  A file keeps the totals between two calls.
  */
 #include "guest-load.h"
+#include "base/clock.h"
 #include "load.h"
 
-enum { BUSY_BYTES = 16 << 10 }; /* in a second */
+#define TOTALS_FILE "/run/duet-load.json"
+
+enum {
+  BUSY_BYTES = 16 << 10, /* in a second */
+  INTERVAL_MIN_MS = 3000,
+};
+
+struct guest_total {
+  const char *volume;
+  const char *source; /* "node" or "proxy" */
+  uint64_t read_bytes, write_bytes;
+};
+
+VECTOR (guest_totals, struct guest_total);
+
+/* The content of TOTALS_FILE. */
+struct guest_file {
+  uint64_t clock_ms;
+  struct guest_load load;
+  struct guest_totals totals;
+};
+
+SCHEMA_DECLARE (guest_file);
+#define SELF guest_total
+static SCHEMA_STRUCT (guest_total, OBJECT, FIELD_KEY (volume),
+                      FIELD (source, "source"),
+                      FIELD (read_bytes, "read_bytes", .always = true),
+                      FIELD (write_bytes, "write_bytes", .always = true));
+#undef SELF
+static SCHEMA_VECTOR (guest_totals, MAP, guest_total);
+#define SELF guest_file
+SCHEMA_STRUCT (guest_file, OBJECT, FIELD (clock_ms, "clock_ms"),
+               FIELD_OF (guest_load, load, "load"),
+               FIELD_OF (guest_totals, totals, "totals", .always = true));
+#undef SELF
 
 /* Does the node of ROW have clients that no proxy of PAIR counts? */
 static bool
@@ -22,46 +57,34 @@ has_other_clients (const struct volume_conf *pair, const struct volume_row *row)
   return holder[0] != '\0';
 }
 
-static const struct load_guest *
-find_guest (const GArray *guests, const char *volume)
-{
-  load_foreach (load_guest, guest, guests)
-    if (guest->volume == volume)
-      return guest;
-  return NULL;
-}
-
-GArray *
-load_read_guests (const struct volume_conf *pair, const struct volumes *volumes,
-                  const struct volume_rows *rows)
+/* The result borrows the names of the volumes. */
+static struct guest_totals
+read_totals (const struct volume_conf *pair, const struct volumes *volumes,
+             const struct volume_rows *rows)
 {
   CLEANUP_FREE struct proxy_query *queries = proxy_ask_new (volumes->count);
-  GArray *guests = load_new_list (load_guest);
+  struct guest_totals totals = {};
 
   for (size_t i = 0; i < volumes->count; i++)
     queries[i].volume = volumes->list[i].name;
   proxy_ask_all (queries, volumes->count, EXPORTNAME_LOAD);
-  rows_foreach (row, rows) {
-    struct load_guest guest = { .volume = g_intern_string (row->name),
-                                .is_of_node = true,
-                                .read_bytes = row->status.read_bytes,
-                                .write_bytes = row->status.write_bytes };
-
+  rows_foreach (row, rows)
     if (has_other_clients (pair, row))
-      g_array_append_val (guests, guest);
-  }
+      vector_add (&totals,
+                  (struct guest_total){ row->name, "node",
+                                        row->status.read_bytes,
+                                        row->status.write_bytes });
   for (size_t i = 0; i < volumes->count; i++) {
     struct proxy_load own = proxy_ask_parse_load (&queries[i]);
-    struct load_guest guest = {
-      .volume = g_intern_string (queries[i].volume),
-      .read_bytes = own.requests[PROXY_READ].bytes,
-      .write_bytes = own.requests[PROXY_WRITE].bytes
-    };
+    const char *name = queries[i].volume;
 
-    if (own.is_known && find_guest (guests, guest.volume) == NULL)
-      g_array_append_val (guests, guest);
+    if (own.is_known && vector_find (totals, volume, name) == NULL)
+      vector_add (&totals,
+                  (struct guest_total){ name, "proxy",
+                                        own.requests[PROXY_READ].bytes,
+                                        own.requests[PROXY_WRITE].bytes });
   }
-  return guests;
+  return totals;
 }
 
 /* A total falls if its process restarts. */
@@ -71,25 +94,47 @@ rate_of (uint64_t before, uint64_t now, uint64_t passed_ms)
   return now > before ? (now - before) * 1000 / passed_ms : 0;
 }
 
-void
-load_add_guest_rates (GArray *guests, const GArray *before, uint64_t passed_ms)
+static struct guest_load
+compute_load (struct guest_totals before, struct guest_totals now,
+              uint64_t passed_ms)
 {
-  load_foreach (load_guest, guest, guests) {
-    const struct load_guest *old = find_guest (before, guest->volume);
+  struct guest_load load = { .exists = true };
 
-    if (old == NULL || old->is_of_node != guest->is_of_node)
+  vector_foreach (total, now) {
+    const struct guest_total *old = vector_find (before, volume, total->volume);
+
+    if (old == NULL || strcmp (old->source, total->source) != 0)
       continue;
-    guest->read_rate = rate_of (old->read_bytes, guest->read_bytes, passed_ms);
-    guest->write_rate = rate_of (old->write_bytes, guest->write_bytes,
-                                 passed_ms);
-    guest->is_busy = guest->read_rate + guest->write_rate >= BUSY_BYTES;
+    uint64_t read = rate_of (old->read_bytes, total->read_bytes, passed_ms);
+    uint64_t write = rate_of (old->write_bytes, total->write_bytes, passed_ms);
+
+    load.all.read += read;
+    load.all.write += write;
+    if (read + write >= BUSY_BYTES)
+      vector_add (
+        &load.volumes,
+        (struct guest_rates){ lists_copy_text (total->volume), read, write });
   }
+  return load;
 }
 
 struct guest_load
-guest_load_measure_typed (const struct volume_conf *pair,
-                          const struct volumes *volumes,
-                          const struct volume_rows *rows)
+guest_load_measure (const struct volume_conf *pair,
+                    const struct volumes *volumes,
+                    const struct volume_rows *rows)
 {
-  return guest_load_take (guest_load_measure (pair, volumes, rows));
+  AUTO (guest_file, last) = {};
+  bool has_last = files_load_typed (TOTALS_FILE, AS (guest_file, &last));
+  struct guest_file next = { .clock_ms = clock_ms () };
+  uint64_t passed_ms = next.clock_ms - last.clock_ms;
+
+  if (has_last && passed_ms < INTERVAL_MIN_MS) {
+    guest_load_set (&next.load, &last.load);
+    return next.load;
+  }
+  next.totals = read_totals (pair, volumes, rows);
+  next.load = compute_load (last.totals, next.totals, passed_ms);
+  files_save_typed (TOTALS_FILE, AS (guest_file, &next));
+  vector_free (&next.totals);
+  return next.load;
 }

@@ -11,15 +11,10 @@
  * has all nodes of this host.  Their clients count too,
  * if these are on no host of PAIR, or have no proxy.
  *
- * Returns a new object for the time since an earlier call.  It has
- * "read_bytes_per_second" and "write_bytes_per_second".  Its "volumes" has both
- * keys for each of the busiest volumes, by name.
+ * Returns the load since an earlier call.  The caller clears it.
  */
-json_t *guest_load_measure (const struct volume_conf *pair,
-                            const struct volumes *volumes,
-                            const struct volume_rows *rows);
-struct guest_load guest_load_measure_typed (const struct volume_conf *pair,
-                                            const struct volumes *volumes,
-                                            const struct volume_rows *rows);
+struct guest_load guest_load_measure (const struct volume_conf *pair,
+                                      const struct volumes *volumes,
+                                      const struct volume_rows *rows);
 
 #endif /* DUET_DUETCTL_GUEST_LOAD_H */

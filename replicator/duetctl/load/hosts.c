@@ -87,8 +87,15 @@ receive (struct load_host *host, struct load_sample *sample)
   }
   format_append (&host->input, "%.*s", (int) count, bytes);
   while ((end = strchr (host->input, '\n')) != NULL) {
-    if (load_parse_sample (sample, host->input, (size_t) (end - host->input)))
+    struct load_sample line = { .host = sample->host };
+
+    schema_load (AS (load_sample, &line), NO_STRUCT, host->input,
+                 (size_t) (end - host->input));
+    load_sample_clear (line.exists ? sample : &line);
+    if (line.exists) {
+      *sample = line;
       host->is_asked = false;
+    }
     memmove (host->input, end + 1, strlen (end + 1) + 1);
   }
 }
@@ -118,38 +125,39 @@ await_samples (struct load_hosts *hosts, struct load_sample *samples,
   }
 }
 
+/* SAMPLE borrows the lists of the sampler. */
 static void
 sample_this_host (struct load_hosts *hosts, struct load_sample *sample)
 {
   *sample = *load_sample (&hosts->sampler);
   sample->host = hosts->name;
-  g_array_ref (sample->entries);
-  g_array_ref (sample->arrivals);
 }
 
-struct load_samples
+const struct load_samples *
 load_hosts_sample (struct load_hosts *hosts)
 {
   bool logs_in = connect_hosts (hosts);
-  struct load_samples samples = { .count = 1 + hosts->count };
+  struct load_samples *samples = &hosts->samples;
 
   for (size_t i = 0; i < hosts->count; i++) {
     struct load_host *host = &hosts->others[i];
 
-    samples.list[1 + i].host = host->node->name;
+    load_sample_clear (&samples->list[1 + i]);
+    samples->list[1 + i].host = host->node->name;
     if (host->child != 0 && !host->is_asked)
       host->is_asked = send (host->socket, "\n", 1, MSG_NOSIGNAL) == 1;
     if (host->child != 0 && !host->is_asked)
       disconnect_host (host);
   }
   if (!logs_in)
-    sample_this_host (hosts, &samples.list[0]);
-  await_samples (hosts, &samples.list[1],
+    sample_this_host (hosts, &samples->list[0]);
+  await_samples (hosts, &samples->list[1],
                  clock_ms () +
                    (logs_in ? LIMIT_SSH_LOGIN_MS : 2 * LOAD_INTERVAL_MS));
   /* The samples of all hosts should cover the same time. */
   if (logs_in)
-    sample_this_host (hosts, &samples.list[0]);
+    sample_this_host (hosts, &samples->list[0]);
+  samples->count = 1 + hosts->count;
   return samples;
 }
 
@@ -176,8 +184,10 @@ load_hosts_open (struct load_hosts *hosts, const char *via)
 void
 load_hosts_close (struct load_hosts *hosts)
 {
-  for (size_t i = 0; i < hosts->count; i++)
+  for (size_t i = 0; i < hosts->count; i++) {
     disconnect_host (&hosts->others[i]);
-  load_free_sample (&hosts->sampler.last);
+    load_sample_clear (&hosts->samples.list[1 + i]);
+  }
+  load_sample_clear (&hosts->sampler.last);
   conf_free (hosts->pair);
 }

@@ -11,60 +11,36 @@
  */
 #include "alerts.h"
 
+#include "duetctl/output/output.h"
+
 enum {
   HOLD_FACTOR = 4,
   HOLD_MAX_MS = 24 * 3600 * 1000,
   FORGET_MS = 2 * HOLD_MAX_MS,
 };
 
-#define has_kind(alert, name) g_str_equal ((alert)->kind, name)
-
-static void
-free_alert (void *opaque)
-{
-  struct alert *alert = opaque;
-
-  g_free (alert->kind);
-  g_free (alert->subject);
-  g_free (alert->text);
-  g_strfreev (alert->affects);
-  g_free (alert);
-}
-
-struct alerts
-alerts_new (void)
-{
-  return (struct alerts){ .list = g_ptr_array_new_with_free_func (free_alert) };
-}
-
-void
-alerts_free (struct alerts *alerts)
-{
-  g_ptr_array_unref (alerts->list);
-}
+#define has_kind(alert, name) (strcmp ((alert)->kind, name) == 0)
 
 static struct alert *
 find_alert (const struct alerts *alerts, const char *kind, const char *subject)
 {
   alerts_foreach (alert, alerts)
-    if (has_kind (alert, kind) && g_str_equal (alert->subject, subject))
+    if (has_kind (alert, kind) && strcmp (alert->subject, subject) == 0)
       return alert;
   return NULL;
 }
 
-struct alert *
-alerts_get (struct alerts *alerts, const char *kind, const char *subject)
+/* A new alert is GONE.  The result is valid until the next call. */
+static struct alert *
+get_alert (struct alerts *alerts, const char *kind, const char *subject)
 {
-  struct alert *alert = find_alert (alerts, kind, subject);
-
-  if (alert != NULL)
-    return alert;
-  alert = g_new (struct alert, 1);
-  *alert = (struct alert){ .kind = g_strdup (kind),
-                           .subject = g_strdup (subject),
-                           .phase = ALERT_GONE };
-  g_ptr_array_add (alerts->list, alert);
-  return alert;
+  if (find_alert (alerts, kind, subject) == NULL)
+    vector_add (&alerts->list,
+                (struct alert){ .key = format_text ("%s: %s", kind, subject),
+                                .kind = format_text ("%s", kind),
+                                .subject = format_text ("%s", subject),
+                                .phase = ALERT_GONE });
+  return find_alert (alerts, kind, subject);
 }
 
 struct findings
@@ -98,7 +74,7 @@ can_check (const struct world *world, const struct alert *alert)
   for (size_t i = 0; i < world->volume_count; i++) {
     const struct world_volume *volume = &world->volumes[i];
 
-    if (!g_str_equal (volume->name, alert->subject))
+    if (strcmp (volume->name, alert->subject) != 0)
       continue;
     if (volume->findings.first == NULL || volume->is_elsewhere)
       return true;
@@ -122,21 +98,18 @@ is_for_mail (const struct world *world, const struct problem *cause)
 static void
 on_found (struct alerts *alerts, const struct problem *problem, int64_t now_ms)
 {
-  struct alert *alert = alerts_get (alerts, problem->finding->kind,
-                                    problem->finding->subject);
-  g_autoptr (GStrvBuilder) affects = g_strv_builder_new ();
+  struct alert *alert = get_alert (alerts, problem->finding->kind,
+                                   problem->finding->subject);
 
   if (alert->phase == ALERT_GONE) {
     alert->phase = ALERT_NEW;
     alert->since_ms = now_ms;
   }
   alert->is_found = true;
+  strings_clear (&alert->affects);
   for (size_t i = 0; i < problem->affect_count; i++)
-    g_strv_builder_add (affects, problem->affects[i]);
-  g_strfreev (alert->affects);
-  alert->affects = g_strv_builder_end (affects);
-  g_free (alert->text);
-  alert->text = g_strdup (problem->finding->text);
+    lists_add_text (&alert->affects, "%s", problem->affects[i]);
+  lists_set_text (&alert->text, problem->finding->text);
 }
 
 /* A mail has the causes.  A problem that a mail has listed also stays if it has
@@ -168,7 +141,7 @@ hold_ms (const struct alert *alert, int64_t delay_ms)
     return delay_ms;
   for (int64_t i = 1; i < alert->mails && ms < HOLD_MAX_MS; i++)
     ms *= HOLD_FACTOR;
-  return MIN (ms, HOLD_MAX_MS);
+  return ms < HOLD_MAX_MS ? ms : HOLD_MAX_MS;
 }
 
 void
@@ -178,13 +151,15 @@ alerts_update (struct alerts *alerts, const struct verdict *verdict,
   alerts_foreach (alert, alerts)
     alert->is_found &= alert->is_listed && !can_check (world, alert);
   note_verdict (alerts, verdict, world, now_ms);
-  for (unsigned i = alerts->list->len; i-- > 0;) {
-    struct alert *alert = alerts->list->pdata[i];
+  for (size_t i = alerts->list.count; i-- > 0;) {
+    struct alert *alert = &alerts->list.at[i];
 
     if (alert->is_found)
       alert->seen_ms = now_ms;
-    else if (now_ms - alert->seen_ms >= FORGET_MS)
-      g_ptr_array_remove_index (alerts->list, i);
+    else if (now_ms - alert->seen_ms >= FORGET_MS) {
+      alert_clear (alert);
+      vector_remove (&alerts->list, i);
+    }
     else if (now_ms - alert->seen_ms >= hold_ms (alert, delay_ms))
       alert->phase = ALERT_GONE;
   }

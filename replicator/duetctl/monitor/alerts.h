@@ -6,16 +6,16 @@
 #ifndef DUET_DUETCTL_ALERTS_H
 #define DUET_DUETCTL_ALERTS_H
 
-#include <glib.h>
-
+#include "base/lists.h"
 #include "health/verdict.h"
 
 /* The values are stored. */
 enum alert_phase { ALERT_NEW, ALERT_REPORTED, ALERT_GONE };
 
 struct alert {
-  char *kind, *subject, *text;
-  GStrv affects;
+  const char *key; /* "KIND: SUBJECT" */
+  const char *kind, *subject, *text;
+  struct strings affects;
   enum alert_phase phase;
   int64_t since_ms; /* when the phase NEW began */
   int64_t seen_ms;  /* the last run that found the problem */
@@ -27,31 +27,23 @@ struct alert {
   bool is_listed;
 };
 
+VECTOR (alert_list, struct alert);
+
 /* A time is 0 if there was no such event. */
 struct alerts {
-  GPtrArray *list;
+  struct alert_list list;
+  bool was_stored;
   int64_t mail_ms;   /* the last attempt to send a mail */
   int64_t judged_ms; /* the last verdict about all hosts */
 };
 
-#define CLEANUP_ALERTS __attribute__ ((cleanup (alerts_free)))
+SCHEMA_DECLARE (alert);
+SCHEMA_DECLARE (alerts);
 
-#define alerts_foreach(one, alerts)                                       \
-  for (struct alert **one##_at = (struct alert **) (alerts)->list->pdata, \
-                    *one;                                                 \
-       one##_at != NULL &&                                                \
-       one##_at <                                                         \
-         (struct alert **) (alerts)->list->pdata + (alerts)->list->len && \
-       (one = *one##_at) != NULL;                                         \
-       one##_at++)
+#define alerts_foreach(one, alerts) vector_foreach (one, (alerts)->list)
 
 /* ----------------------------------------------------------------- alerts.c */
 
-struct alerts alerts_new (void);
-void alerts_free (struct alerts *alerts);
-/* Returns the alert with this KIND and SUBJECT.  A new one is GONE. */
-struct alert *alerts_get (struct alerts *alerts, const char *kind,
-                          const char *subject);
 /* Returns the new findings of the alerts that the last update has found. */
 struct findings alerts_list_found (const struct alerts *alerts);
 /* Without a verdict in this run, VERDICT and WORLD are zeros. */
@@ -66,7 +58,7 @@ bool alert_is_resolved (const struct alert *alert);
 /* Call this after each attempt to send a mail. */
 void alerts_record_mail (struct alerts *alerts, bool sent);
 
-/* ------------------------------------------------------------------- json.c */
+/* ------------------------------------------------------------------ state.c */
 
 /* Each run saves the alerts below /run, which works even if the disks are full.
  * After each attempt to send a mail, they are also saved on disk, for the next

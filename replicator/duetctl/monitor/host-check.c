@@ -30,7 +30,7 @@ struct search {
   const struct findings *previous; /* of the previous run, or NULL */
   struct findings *findings;
   /* The volumes on which a command ran before their nodes were asked. */
-  GHashTable *was_locked;
+  struct strings was_locked;
 };
 
 /* ------------------------------------------------------ the monthly verify */
@@ -161,9 +161,9 @@ check_mounted (struct search *search, const struct volume_conf *conf,
 }
 
 /* Names the disk of VOLUME: its pool, or else the place of its own file.
- * The name is interned.
+ * The caller frees the name.
  */
-static const char *
+static char *
 name_disk (const struct volume *volume)
 {
   const struct volume_conf *conf = volume->conf;
@@ -171,13 +171,12 @@ name_disk (const struct volume *volume)
   int me = conf_this_node (conf, host);
 
   if (conf_find (conf, "file") == NULL)
-    return g_intern_string (
-      files_text ("pool %s on %s", pools_of_volume (conf),
-                  me != -1 ? conf->nodes[me].name : host));
+    return format_text ("pool %s on %s", pools_of_volume (conf),
+                        me != -1 ? conf->nodes[me].name : host);
   char *file = files_text ("%s", conf_value (conf, "file"));
 
-  return g_intern_string (strncmp (file, "/dev/", 5) == 0 ? file
-                                                          : dirname (file));
+  return format_text ("%s",
+                      strncmp (file, "/dev/", 5) == 0 ? file : dirname (file));
 }
 
 /* Adds up the checksum errors of each disk. */
@@ -185,26 +184,24 @@ static void
 check_checksums (struct findings *findings, const struct volumes *volumes,
                  const struct volume_row *rows)
 {
-  g_autofree const char **disks = g_new0 (const char *, volumes->count);
+  AUTO (counts, errors) = {};
+  AUTO (pairs, names) = {};
 
-  for (size_t i = 0; i < volumes->count; i++)
-    if (rows[i].status.checksums.errors > 0)
-      disks[i] = name_disk (&volumes->list[i]);
   for (size_t i = 0; i < volumes->count; i++) {
-    const char *disk = disks[i];
-    CLEANUP_FREE char *names = NULL;
-    uint64_t errors = 0;
+    if (rows[i].status.checksums.errors == 0)
+      continue;
+    CLEANUP_FREE char *disk = name_disk (&volumes->list[i]);
+    const char *others = lists_get (names, disk);
+    CLEANUP_FREE char *all = others != NULL
+      ? format_text ("%s, %s", others, rows[i].name)
+      : format_text ("%s", rows[i].name);
 
-    for (size_t j = i; disk != NULL && j < volumes->count; j++)
-      if (disks[j] == disk) {
-        errors += rows[j].status.checksums.errors;
-        format_append (&names, "%s%s", names != NULL ? ", " : "", rows[j].name);
-        disks[j] = NULL;
-      }
-    if (disk != NULL)
-      findings_note (findings, FINDING_WRONG_DATA, disk,
-                     FINDINGS_NUMBER (errors), names);
+    *lists_count (&errors, disk, 0) += rows[i].status.checksums.errors;
+    lists_set (&names, disk, all);
   }
+  vector_foreach (disk, errors)
+    findings_note (findings, FINDING_WRONG_DATA, disk->key,
+                   FINDINGS_NUMBER (disk->value), lists_get (names, disk->key));
 }
 
 /* ----------------------------------------------------------------- volumes */
@@ -232,7 +229,7 @@ is_expected (const struct search *search, const struct volume *volume,
   if (!is_down && findings_find (findings, PROBLEM_DEGRADED, NULL) == NULL)
     return false;
   if (search->previous == NULL &&
-      (g_hash_table_contains (search->was_locked, volume->name) ||
+      (lists_has_text (search->was_locked, volume->name) ||
        task_is_locked (volume->name)))
     return true;
   return is_down && host_check_is_disabled (volume);
@@ -364,12 +361,13 @@ host_check (struct world_sources *sources, const struct settings *settings,
             const struct volumes *volumes, const struct findings *previous)
 {
   AUTO (mirror_rows, mirrors) = mirrors_rows ();
-  g_autoptr (GHashTable) locked = g_hash_table_new (g_str_hash, g_str_equal);
-  struct search search = { settings, previous, &sources->findings, locked };
+  CLEANUP_VECTOR struct strings locked = {};
 
   for (size_t i = 0; i < volumes->count; i++)
     if (task_is_locked (volumes->list[i].name))
-      g_hash_table_add (locked, volumes->list[i].name);
+      vector_add (&locked, volumes->list[i].name);
+  struct search search = { settings, previous, &sources->findings, locked };
+
   sources->is_checked_now = true;
   sources->volumes = rows_ask (volumes, -1);
   proxy_stalls_add (&sources->volumes);

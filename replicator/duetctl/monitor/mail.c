@@ -107,12 +107,12 @@ add_alert (char **body, const struct alert *alert)
   format_append (body, "%s  %s: %s\n    %s",
                  *body == NULL ? "Problems:\n\n" : "", alert->kind,
                  alert->subject, alert->text);
-  for (size_t i = 0; alert->affects[i] != NULL; i++)
+  for (size_t i = 0; i < alert->affects.count; i++)
     format_append (body, "%s%s",
                    i == 0                      ? "\n    affects "
                      : i % NAMES_PER_LINE == 0 ? ",\n      "
                                                : ", ",
-                   alert->affects[i]);
+                   alert->affects.at[i]);
   format_append (body, "\n\n");
 }
 

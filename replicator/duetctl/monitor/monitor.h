@@ -9,7 +9,7 @@
  *   all-hosts.c    adds the other hosts, and gets the verdict
  *   pair-view.c    has the facts about both hosts of a pair
  *   alerts.c       decides when a mail is due
- *   json.c         stores the alerts, and what the pages and reports need
+ *   state.c        stores the alerts, and what the pages and reports need
  *   mail.c         writes a mail, and passes it to sendmail
  */
 #ifndef DUET_DUETCTL_MONITOR_H

@@ -194,8 +194,8 @@ pair_view_publish (const struct world_sources *sources,
   AUTO (pair_answer, other) = load_answer ();
   struct silent_hosts silent = silent_hosts_find (
     !other.exists && has_login (pair) ? pair : NULL);
-  AUTO (guest_load, load) = guest_load_measure_typed (pair, volumes,
-                                                      &sources->volumes);
+  AUTO (guest_load, load) = guest_load_measure (pair, volumes,
+                                                &sources->volumes);
 
   own.load = load;
   AUTO (saved_view, view) = build_view (pair, &own, &other, &silent);

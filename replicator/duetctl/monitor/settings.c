@@ -49,11 +49,12 @@ read_full (const char *value, unsigned *full_percent)
 /* BEFORE has the keys of the earlier lines. */
 static const char *
 read_line (struct settings *settings, const char *key, const char *value,
-           GHashTable *before)
+           struct strings *before)
 {
-  bool is_repeated = !g_hash_table_add (before, g_strdup (key));
+  bool is_repeated = lists_has_text (*before, key);
   CLEANUP_FREE char *all = format_text ("%s, %s", settings->mail_to, value);
 
+  lists_add_text (before, "%s", key);
   if (strcmp (key, "mail-to") == 0)
     return read_text (is_repeated && value[0] != '\0' ? all : value,
                       settings->mail_to);
@@ -80,8 +81,7 @@ settings_read (struct settings *settings)
   struct textfile file = { .text = NULL };
   char path[CONF_ERROR / 2];
   struct textfile_setting line = { .line = 0 };
-  g_autoptr (GHashTable)
-    keys = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  AUTO (strings, keys) = {};
   const char *wrong;
 
   *settings = (struct settings){ .mails = true,
@@ -101,7 +101,7 @@ settings_read (struct settings *settings)
   while (textfile_next_setting (&line)) {
     wrong = line.wrong != NULL
       ? line.wrong
-      : read_line (settings, line.key, line.value, keys);
+      : read_line (settings, line.key, line.value, &keys);
     if (wrong != NULL && settings->error[0] == '\0')
       snprintf (settings->error, CONF_ERROR, "%s:%u: %s", path, line.line,
                 wrong);

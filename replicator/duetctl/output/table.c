@@ -4,47 +4,53 @@
  */
 #include "table.h"
 
+#include <glib.h>
 #include <libsmartcols.h>
 #include <locale.h>
 
 #include "output.h"
 
-GPtrArray *
+struct table
 table_new (const char *heads)
 {
-  GPtrArray *table = g_ptr_array_new_with_free_func (
-    (GDestroyNotify) g_ptr_array_unref);
-  g_auto (GStrv) cells = heads != NULL ? g_strsplit (heads, ",", -1) : NULL;
+  struct table table = {};
 
-  if (cells != NULL)
-    table_add_row (table, (const char *const *) cells);
+  if (heads != NULL)
+    vector_add (&table, lists_split (heads));
   return table;
 }
 
 void
-table_set_head (GPtrArray *table, unsigned column, const char *head)
+table_clear (struct table *table)
 {
-  GPtrArray *heads = table->pdata[0];
-
-  g_free (heads->pdata[column]);
-  heads->pdata[column] = g_strdup (head);
-}
-
-GPtrArray *
-table_new_row (GPtrArray *table)
-{
-  g_ptr_array_add (table, g_ptr_array_new_with_free_func (g_free));
-  return table->pdata[table->len - 1];
+  vector_foreach (row, *table)
+    strings_clear (row);
+  free (table->at);
+  *table = (struct table){};
 }
 
 void
-table_add (GPtrArray *row, const char *format, ...)
+table_set_head (struct table *table, unsigned column, const char *head)
+{
+  lists_set_text (&table->at[0].at[column], head);
+}
+
+struct strings *
+table_new_row (struct table *table)
+{
+  vector_add (table, (struct strings){});
+  return &table->at[table->count - 1];
+}
+
+void
+table_add (struct strings *row, const char *format, ...)
 {
   va_list args;
+  char *text;
 
   va_start (args, format);
-  char *text = g_strdup_vprintf (format, args);
-
+  if (vasprintf (&text, format, args) == -1)
+    abort ();
   va_end (args);
   textfile_make_printable (text);
   /* U+0080 to U+009F are control characters too. */
@@ -53,13 +59,13 @@ table_add (GPtrArray *row, const char *format, ...)
       *at = ' ';
     else if (at[0] == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0)
       at[0] = at[1] = '?';
-  g_ptr_array_add (row, text);
+  vector_add (row, text);
 }
 
 void
-table_add_row (GPtrArray *table, const char *const *cells)
+table_add_row (struct table *table, const char *const *cells)
 {
-  GPtrArray *row = table_new_row (table);
+  struct strings *row = table_new_row (table);
 
   for (; *cells != NULL; cells++)
     table_add (row, "%s", *cells);
@@ -69,7 +75,7 @@ table_add_row (GPtrArray *table, const char *const *cells)
  * locale.
  */
 static char *
-lay_out (const GPtrArray *rows, const char *align)
+lay_out (struct table rows, const char *align)
 {
   struct libscols_table *table = scols_new_table ();
   locale_t before = uselocale (textfile_utf8_locale ());
@@ -82,12 +88,11 @@ lay_out (const GPtrArray *rows, const char *align)
   for (; *align != '\0'; align++)
     scols_table_new_column (
       table, "", 0, SCOLS_FL_HIDDEN | (*align == 'r' ? SCOLS_FL_RIGHT : 0));
-  for (unsigned i = 0; i < rows->len; i++) {
-    const GPtrArray *row = rows->pdata[i];
+  vector_foreach (row, rows) {
     struct libscols_line *line = scols_table_new_line (table, NULL);
 
-    for (unsigned j = 0; j < row->len; j++) {
-      const char *cell = row->pdata[j];
+    for (size_t j = 0; j < row->count; j++) {
+      const char *cell = row->at[j];
       struct libscols_column *column = scols_table_get_column (table, j);
 
       scols_line_set_data (line, j, cell);
@@ -103,9 +108,9 @@ lay_out (const GPtrArray *rows, const char *align)
 }
 
 void
-table_print (FILE *out, const GPtrArray *rows, const char *align, size_t width)
+table_print (FILE *out, struct table rows, const char *align, size_t width)
 {
-  CLEANUP_FREE char *text = rows->len > 0 ? lay_out (rows, align) : NULL;
+  CLEANUP_FREE char *text = rows.count > 0 ? lay_out (rows, align) : NULL;
 
   for (char *rest = text, *line; (line = strsep (&rest, "\n")) != NULL;) {
     if (width != 0 && g_utf8_strlen (line, -1) > (glong) width)

@@ -25,7 +25,7 @@ show_queue (struct queue queue, bool are_all)
 {
   char time[SIZE_TEXT];
   uint64_t left_bytes = 0, rate = 0;
-  g_autoptr (GPtrArray) table = table_new ("RESYNC,LEFT,SPEED");
+  AUTO (table, table) = table_new ("RESYNC,LEFT,SPEED");
 
   for (size_t i = 0; i < queue.count; i++) {
     const struct volume_row *row = queue.at[i];
@@ -33,7 +33,7 @@ show_queue (struct queue queue, bool are_all)
     uint64_t left = resync->total_bytes - resync->done_bytes;
 
     table_add_row (
-      table,
+      &table,
       WORDS (row->name, SIZE_OF (left),
              resync->waits
                ? "waiting"

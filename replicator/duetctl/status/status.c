@@ -200,11 +200,10 @@ static void
 show_requests (FILE *out, struct node_requests requests)
 {
   char p50[SIZE_TEXT], p99[SIZE_TEXT], max[SIZE_TEXT];
-  g_autoptr (GPtrArray)
-    table = table_new ("requests,count,bytes,errors,p50,p99,max");
+  AUTO (table, table) = table_new ("requests,count,bytes,errors,p50,p99,max");
 
   vector_foreach (one, requests)
-    table_add_row (table,
+    table_add_row (&table,
                    WORDS (one->kind, files_text ("%" PRIu64, one->count),
                           SIZE_OF (one->bytes),
                           files_text ("%" PRIu64, one->errors),

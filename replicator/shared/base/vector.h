@@ -36,6 +36,12 @@
   vector_find_at ((list).at, (list).count, sizeof *(list).at, \
                   (list).count > 0 ? &(list).at->field : NULL, text)
 
+/* COMPARE is for qsort. */
+#define vector_sort(list, compare)                                 \
+  ((list).count > 1                                                \
+     ? qsort ((list).at, (list).count, sizeof *(list).at, compare) \
+     : (void) 0)
+
 /* For a vector whose items own nothing. */
 #define CLEANUP_VECTOR __attribute__ ((cleanup (vector_free)))
 

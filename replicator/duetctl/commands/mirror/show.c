@@ -9,10 +9,10 @@
 static void
 show_ages (struct mirror_rows rows)
 {
-  g_autoptr (GPtrArray) table = table_new ("MIRROR,VOLUME,NEWEST STATE");
+  AUTO (table, table) = table_new ("MIRROR,VOLUME,NEWEST STATE");
 
   vector_foreach (row, rows)
-    table_add_row (table, WORDS (row->mirror, row->volume, row->text));
+    table_add_row (&table, WORDS (row->mirror, row->volume, row->text));
   if (rows.count > 0)
     table_print (stdout, table, "lll", 0);
 }
@@ -98,10 +98,10 @@ add_states (const struct mirror *mirror, struct state_rows *rows,
 static void
 show_states (struct state_rows rows)
 {
-  g_autoptr (GPtrArray) table = table_new ("VOLUME,STATE,SIZE,NOTE,URI");
+  AUTO (table, table) = table_new ("VOLUME,STATE,SIZE,NOTE,URI");
 
   vector_foreach (row, rows)
-    table_add_row (table,
+    table_add_row (&table,
                    WORDS (row->volume, row->state, SIZE_OF (row->size_bytes),
                           row->is_damaged  ? "damaged"
                             : row->is_held ? "held"
