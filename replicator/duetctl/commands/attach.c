@@ -243,7 +243,8 @@ run_attach (const struct command_line *line)
                       volume, found);
   /* If the proxy fails now, the unit waits for it. */
   units_start_proxy (volume);
-  if (!save_device (volume, index) || !files_save (CAUSE_FILE (volume), NULL) ||
+  if (!save_device (volume, index) ||
+      !files_save_typed (CAUSE_FILE (volume), NO_STRUCT) ||
       !start_unit (volume))
     return EXIT_REFUSED;
   found = await_device (volume, name);

@@ -95,7 +95,7 @@ instance_delete_file (const char *id)
     return false;
   const char *path = instance_path (id), *urls = instance_urls_path (path);
 
-  if (files_exists (urls) && !files_save (urls, NULL))
+  if (files_exists (urls) && !files_save_typed (urls, NO_STRUCT))
     return false;
   if (fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == -1)
     return fail_with (false, "%s: %s", path, strerror (errno));

@@ -47,5 +47,5 @@ pool_replacement_save (const char *pool,
 bool
 pool_replacement_end (const char *pool)
 {
-  return files_save (PATH_OF (pool), NULL);
+  return files_save_typed (PATH_OF (pool), NO_STRUCT);
 }

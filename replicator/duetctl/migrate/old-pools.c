@@ -136,7 +136,7 @@ remove_node_links (const struct volumes *volumes)
     if (volume->conf != NULL &&
         strcmp (pools_of_volume (volume->conf), POOL_DEFAULT) != 0)
       vector_foreach (link, links)
-        done &= files_save (*link, NULL);
+        done &= files_save_typed (*link, NO_STRUCT);
   }
   return done;
 }

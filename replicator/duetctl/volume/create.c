@@ -361,7 +361,7 @@ undo_creation (const struct creation *creation)
 
   if (units_stop (name) &&
       (creation->keeps_data || delete_data (name, creation->file)) &&
-      files_save (creation->path, NULL))
+      files_save_typed (creation->path, NO_STRUCT))
     return true;
   return fail_with (false,
                     "%s: the incomplete volume is still there.  To cancel it: "

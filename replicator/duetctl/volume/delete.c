@@ -167,7 +167,8 @@ delete_from_host (const char *name, const char *file, bool *with_data)
       (!delete_copy (conf, file) || !delete_default_proxy_state (name) ||
        !delete_proxy_state (conf_value (conf, "proxy-state"))))
     return false;
-  if ((path != NULL && !files_save (path, NULL)) || !metadata_forget (name))
+  if ((path != NULL && !files_save_typed (path, NO_STRUCT)) ||
+      !metadata_forget (name))
     return false;
   task_end (name, TASK_CREATE);
   return true;
