@@ -3,6 +3,8 @@
  * check-schema.c: structs survive the way through JSON, and any input gives a
  * struct that is safe to use.
  */
+#include <limits.h>
+
 #include "check-suite.h"
 
 #include "base/lists.h"
@@ -119,6 +121,73 @@ START_TEST (each_key_occurs_once)
 }
 END_TEST
 
+struct inner {
+  const char *key, *content;
+  unsigned small;
+};
+
+VECTOR (inners, struct inner);
+
+struct outer {
+  uint64_t id;
+  int64_t offset;
+  struct inner inner;
+  struct inners map;
+  const char *raw, *unknown;
+  bool is_small;
+};
+
+static void
+derive_outer (void *at)
+{
+  struct outer *outer = at;
+
+  outer->is_small = outer->inner.small < 5;
+}
+
+#define SELF inner
+static SCHEMA_STRUCT (inner, OBJECT, FIELD_KEY (key), FIELD_CONTENT (content, "content"), FIELD (small, "small"));
+#undef SELF
+static SCHEMA_VECTOR (inners, MAP, inner);
+#define SELF outer
+SCHEMA_DECLARE (outer);
+SCHEMA_DERIVED (outer, derive_outer, FIELD_ID (id, "id"), FIELD (offset, "offset"), FIELD_INLINE (inner, inner),
+  FIELD_OF (inners, map, "map"), FIELD_RAW (raw, "raw"), FIELD_UNKNOWN (unknown));
+#undef SELF
+
+START_TEST (nested_parts_keep_their_keys)
+{
+  static const char text[] =
+    "{\"id\":\"ffffffffffffff01\",\"offset\":-2,\"content\":\"a\\r\\n\","
+    "\"small\":3,\"map\":{\"b\":{\"small\":1},\"a\":{}},\"raw\":[null,0.5],"
+    "\"newer\":1}";
+  AUTO (outer, outer) = {};
+
+  ck_assert (schema_read (AS (outer, &outer), text));
+  ck_assert (outer.id == 0xffffffffffffff01 && outer.offset == -2);
+  ck_assert (outer.is_small);
+  ck_assert_str_eq (outer.map.at[1].key, "a");
+  ck_assert_str_eq (outer.unknown, "{\"newer\":1}");
+  char *again = schema_dump (AS (outer, &outer));
+
+  ck_assert_str_eq (again, text);
+  free (again);
+  schema_read (AS (outer, &outer), "{\"small\":4294967296}");
+  ck_assert (outer.inner.small == UINT_MAX && !outer.is_small);
+}
+END_TEST
+
+START_TEST (an_answer_is_found_after_the_text_of_a_login)
+{
+  AUTO (sample, sample) = {};
+
+  ck_assert (schema_read_last (AS (sample, &sample), "fun [1] {x\n{\"name\":\"a\"}\nbye {"));
+  ck_assert_str_eq (sample.name, "a");
+  ck_assert (!schema_read_last (AS (sample, &sample), "no {answer}"));
+  ck_assert (!sample.exists);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -130,6 +199,8 @@ main (void)
   tcase_add_test (tests, a_failure_leaves_an_empty_struct);
   tcase_add_test (tests, a_vector_grows_again_after_removals);
   tcase_add_test (tests, each_key_occurs_once);
+  tcase_add_test (tests, nested_parts_keep_their_keys);
+  tcase_add_test (tests, an_answer_is_found_after_the_text_of_a_login);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }
