@@ -135,18 +135,18 @@ done < <(
   sed -nE 's,^ *OWNED (struct|enum) (\w+) .*/\* ([a-z-]+\.c).*,\2 \3,p' \
     replicator/node/core/internal.h)
 
-# The facts that decisions need most are read by key only in their parsers, and
-# where they are printed or passed on.
-facts='serving|ready|healthy|in_sync|in_use|frozen|filling|leaving|one_copy'
-facts+='|exclusive|overrules|written_alone|served_by|read_only|has_copy'
-facts+='|guests_stopped|different_blocks|missing_file'
-readers='node-state|node-details|listed|typed|surveyed|rows-json'
-readers+='|cluster-view|status/status|commands/verify'
+# duetctl and the health code keep their facts in structs.  Only these files may
+# use jansson, and they only parse or render.  The objects show the calls that
+# a header hides.
+renderers='health/(findings-json|overview-json|world-file)|status/meta-dump-json'
 complain_lines < <(
-  grep -rnE "(_at|is_true|has_key|text_is|_get) \([^;]*\"($facts)\"" \
-    replicator/duetctl replicator/shared/health |
-    grep -vE "^[^:]*/($readers)\.c:" |
-    sed 's|$|: use the parsers in health/ or record/typed.h|')
+  {
+    grep -rlE 'jansson|\bjson_[a-z_]+\b|-json\.h|json-[a-z]+\.h' \
+      replicator/duetctl replicator/shared/health --include='*.[ch]'
+    # shellcheck disable=SC2086  # lists, split on purpose
+    nm -Au $VERDICT $DUETCTL | sed -n 's/: *U json_.*//p'
+  } | grep -E '/(duetctl|health)/' | grep -vE "/($renderers)\.[cho]$" |
+    sort -u | sed 's|$|: it uses jansson: use a struct and base/schema.h|')
 
 # ---------------------------------------------------------------- layers
 

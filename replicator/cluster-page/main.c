@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "base/schema-json.h"
 #include "base/json-lists.h"
 #include "health/list-metrics.h"
 #include "health/overview.h"
@@ -46,7 +47,7 @@ say_overview (struct http_answer *answer, int stop)
     (struct schema_ref){ &overview_whole_schema, &overview });
   AUTO (raw, history) = {};
 
-  world_file_load_typed (WORLD_HISTORY, AS (raw, &history));
+  world_file_load (WORLD_HISTORY, AS (raw, &history));
   json_object_update_new (json,
                           json_pack ("{s:o, s:o?}", "samples", samples_list (),
                                      "history",

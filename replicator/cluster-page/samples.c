@@ -41,7 +41,7 @@ take_sample (const struct volume_conf *pair)
   AUTO (saved_view, view) = {};
   json_t *hosts = json_object ();
 
-  world_file_load_typed (world_file_view_part (pair), AS (saved_view, &view));
+  world_file_load (world_file_view_part (pair), AS (saved_view, &view));
   vector_foreach (system, view.systems)
     json_object_set_new (hosts, system->host, describe_host (&view, system));
   return json_pack ("{s:I, s:o}", "time_s", (json_int_t) time (NULL), "hosts",

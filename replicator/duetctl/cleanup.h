@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * cleanup.h: releases a variable at the end of its scope, as json_auto_t does.
+ * cleanup.h: releases a variable at the end of its scope.
  * The variable needs an initial value.  Closing a file does not change errno.
  */
 #ifndef DUET_DUETCTL_CLEANUP_H

@@ -179,20 +179,12 @@ is_given (const struct command_line *line, enum option_id option)
  * text instead.  ANSWER may be NULL.
  */
 static inline bool
-commands_needs_text_typed (const struct command_line *line, bool exists,
-                           struct schema_ref answer)
+commands_needs_text (const struct command_line *line, bool exists,
+                     struct schema_ref answer)
 {
   if (exists && is_given (line, OPTION_JSON))
-    terminal_show_json_typed (answer);
-  return exists && !is_given (line, OPTION_JSON);
-}
-
-static inline bool
-commands_needs_text (const struct command_line *line, const json_t *answer)
-{
-  if (answer != NULL && is_given (line, OPTION_JSON))
     terminal_show_json (answer);
-  return answer != NULL && !is_given (line, OPTION_JSON);
+  return exists && !is_given (line, OPTION_JSON);
 }
 
 /* Is this command called NAME, or is it in the group NAME, as "snapshot create"

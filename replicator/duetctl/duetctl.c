@@ -26,7 +26,7 @@ static int
 forward_to_primary (const struct command_line *line)
 {
   CLEANUP_LOCATION struct location location = location_find (line->volume);
-  AUTO (node_status, node) = ask_status_quietly_typed (line->socket);
+  AUTO (node_status, node) = ask_status_quietly (line->socket);
   int copy = location_copy_of (&location, &node), status;
 
   if (copy == -1 || location.count < CONF_NODES || node.state.is_ready ||
@@ -34,7 +34,7 @@ forward_to_primary (const struct command_line *line)
     return -1;
   const struct conf_node *peer = location.hosts[1 - copy];
 
-  present_confirm_typed (line->socket, &node, &status);
+  present_confirm (line->socket, &node, &status);
   if (!node.exists)
     return status;
   if (!node.state.peer_is_in_charge)
@@ -264,9 +264,8 @@ show_versions (const char *socket)
   int status = EXIT_OK;
 
   printf ("duetctl %s\n", duet_version);
-  AUTO (node_status, node) = socket != NULL
-    ? ask_for_status_typed (socket, &status)
-    : node_status_none ();
+  AUTO (node_status, node) = socket != NULL ? ask_for_status (socket, &status)
+                                            : node_status_none ();
 
   if (node.exists)
     printf ("node    %s\n", format_or_dash (node.version));

@@ -249,6 +249,12 @@ WRAP (FILE *, fdopen, int fd, const char *mode)
 WRAP (FILE *, fopen, const char *path, const char *mode)
 {
   require (mode[0] == 'r', "the simulator cannot write a stream: %s", path);
+  /* A read in /run never fails, and takes no time. */
+  if (strcmp (path, WORLD_FILE) == 0) {
+    const struct inode *inode = disk_find (running->host->disk, path);
+
+    return inode != NULL ? fmemopen (inode->bytes, inode->size, "r") : NULL;
+  }
   int fd = open (path, O_RDONLY);
 
   return fd != -1 ? fdopen (fd, mode) : NULL;

@@ -23,9 +23,9 @@ expect_report (const struct host *broken, int pool)
 
   host_foreach (host) {
     json_auto_t *view = world_load_view (host);
-    CLEANUP_FINDINGS struct findings found = findings_json_parse (
-      json_object_get (view, "problems"));
+    CLEANUP_FINDINGS struct findings found = { NULL };
 
+    schema_parse (AS (findings, &found), json_object_get (view, "problems"));
     require (findings_find (&found, PROBLEM_POOL, subject) != NULL &&
                findings_find (&found, PROBLEM_DOWN, broken->name) == NULL,
              "report: %s does not show %s", host->name, subject);

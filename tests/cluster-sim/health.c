@@ -204,11 +204,13 @@ health_find_phase (struct host *host)
 static char *
 check_host (struct host *host)
 {
+  json_auto_t *saved = disk_load (host->disk, WORLD_FILE);
   char *problem = NULL;
 
   for (int pool = 0; pool < POOLS; pool++) {
-    json_auto_t *checked = disk_load (
-      host->disk, files_text (POOL_STATE_FOLDER "/%s.json", pools_name (pool)));
+    const json_t *checked = json_object_get (
+      json_object_get (json_object_get (saved, "pools"), "value"),
+      pools_name (pool));
 
     if (pools_is_broken (host, pool) || has_key (checked, "cause"))
       return format_text ("a pool of %s is down", host->name);

@@ -137,15 +137,6 @@ WRAP (json_t *, json_loads, const char *text, size_t flags, json_error_t *error)
   return text != NULL ? json_loadb (text, strlen (text), flags, error) : NULL;
 }
 
-typeof (json_loadf) __real_json_loadf;
-
-WRAP (json_t *, json_loadf, FILE *file, size_t flags, json_error_t *error)
-{
-  if (file != stdin || flags != 0 || !running->input->is_closed)
-    return __real_json_loadf (file, flags, error);
-  return json_loads (running->input->bytes, flags, error);
-}
-
 static char dumped[1 << 20];
 
 static char *
@@ -225,9 +216,9 @@ WRAP (char *, json_dumps, const json_t *value, size_t flags)
   return strndup (dumped, size);
 }
 
-WRAP (void, terminal_show_json, const json_t *answer)
+WRAP (void, terminal_show_json, struct schema_ref answer)
 {
-  CLEANUP_FREE char *text = json_dumps (answer, JSON_ENCODE_ANY);
+  CLEANUP_FREE char *text = schema_dump (answer);
 
   if (text != NULL)
     fputs (text, stdout);
@@ -236,55 +227,24 @@ WRAP (void, terminal_show_json, const json_t *answer)
 /* -------------------------------------------------------------------- files */
 
 /* The real functions open each folder of a path, as a guard against links. */
-WRAP (json_t *, files_load, const char *path)
+WRAP (char *, files_load_text, const char *path)
 {
-  return disk_load (running->host->disk, path);
+  const struct inode *inode = disk_find (running->host->disk, path);
+
+  return inode != NULL && inode->size > 0
+    ? strndup ((const char *) inode->bytes, inode->size)
+    : NULL;
 }
 
-typeof (files_save) __real_files_save;
+typeof (files_save_text) __real_files_save_text;
 
 /* A change in /run never fails. */
-WRAP (bool, files_save, const char *path, const json_t *content)
+WRAP (bool, files_save_text, const char *path, const char *text, mode_t mode)
 {
-  if (content == NULL || !starts_with (path, "/run/"))
-    return __real_files_save (path, content);
-  CLEANUP_FREE char *text = json_dumps (content, JSON_ENCODE_ANY);
-
+  if (text == NULL || !starts_with (path, "/run/"))
+    return __real_files_save_text (path, text, mode);
   disk_store (running->host->disk, path, text, strlen (text));
   return true;
-}
-
-WRAP (bool, files_publish, const char *path, const json_t *content)
-{
-  if (content == NULL || !starts_with (path, "/run/"))
-    return files_save (path, content);
-  /* These files are rarely read, so their value is not copied. */
-  char *end = dump (dumped, (json_t *) (uintptr_t) content);
-
-  disk_store (running->host->disk, path, dumped, (size_t) (end - dumped) - 1);
-  return true;
-}
-
-WRAP (bool, files_load_typed, const char *path, struct schema_ref content)
-{
-  json_auto_t *json = files_load (path);
-
-  schema_parse (content, json);
-  return json != NULL;
-}
-
-WRAP (bool, files_save_typed, const char *path, struct schema_ref content)
-{
-  json_auto_t *json = schema_render (content);
-
-  return files_save (path, json);
-}
-
-WRAP (bool, files_publish_typed, const char *path, struct schema_ref content)
-{
-  json_auto_t *json = schema_render (content);
-
-  return files_publish (path, json);
 }
 
 /* -------------------------------------------------------------------- texts */

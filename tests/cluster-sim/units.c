@@ -108,10 +108,10 @@ static int
 run_finisher (struct process *process)
 {
   for (;; process_sleep (20 * SECOND)) {
-    json_auto_t *tasks = files_glob (
+    AUTO (strings, tasks) = files_glob (
       "/etc/duet/*.{deleting,renaming,applying,installing}");
 
-    if (json_array_size (tasks) == 0 ||
+    if (tasks.count == 0 ||
         process_join (process_start (process->host, program_duetctl,
                                      WORDS ("duetctl", "finish"))) == EXIT_OK)
       return EXIT_OK;
@@ -189,10 +189,10 @@ systemctl_crash_nodes (struct host *host)
 static int
 restart_nodes (struct process *process UNUSED)
 {
-  json_auto_t *marks = files_glob (RESTARTS "*");
+  AUTO (strings, marks) = files_glob (RESTARTS "*");
 
-  list_foreach (mark, marks)
-    start_node (json_string_value (mark) + strlen (RESTARTS), &(bool){ false });
+  vector_foreach (mark, marks)
+    start_node (*mark + strlen (RESTARTS), &(bool){ false });
   return EXIT_OK;
 }
 
@@ -212,20 +212,20 @@ systemctl_tick (struct host *host)
 int
 systemctl_boot (struct process *process)
 {
-  json_auto_t *links = files_glob (LINKS "duet@*");
+  AUTO (strings, links) = files_glob (LINKS "duet@*");
   char name[CONF_VOLUME];
 
   start_finisher ();
   disk_create (process->host->disk, "/run/systemd/system");
-  list_foreach (link, links)
-    if (parse_node_unit (json_string_value (link) + strlen (LINKS), name))
+  vector_foreach (link, links)
+    if (parse_node_unit (*link + strlen (LINKS), name))
       start_node (name, &(bool){ false });
   return EXIT_OK;
 }
 
 /* Only for "systemctl show -P MainPID UNIT". */
-WRAP (char *, run_for_text_typed, const char *const *words,
-      const char *input UNUSED, uint64_t limit_ms UNUSED)
+WRAP (char *, run_for_text, const char *const *words, const char *input UNUSED,
+      uint64_t limit_ms UNUSED)
 {
   char name[CONF_VOLUME];
   const struct node *node = parse_node_unit (words[4], name)

@@ -336,6 +336,6 @@ world_load_view (const struct host *host)
 {
   json_auto_t *file = disk_load (host->disk, WORLD_FILE);
 
-  return json_incref (json_object_get (
-    json_object_get (file, world_file_part_name (WORLD_CLUSTER)), "value"));
+  return json_incref (
+    json_object_get (json_object_get (file, "cluster"), "value"));
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "conf/conf.h"
+#include "base/schema-json.h"
 #include "fuzz.h"
 #include "net/socketfile.h"
 
@@ -56,7 +57,8 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
   volume.conf = conf_parse ("disk.conf", data, length, volume.error);
 
   CLEANUP_ROWS struct volume_rows rows = rows_ask (&volumes, -1);
-  json_t *list = rows_json (&rows), *entry = json_array_get (list, 0);
+  json_t *list = schema_render (AS (volume_rows, &rows)),
+         *entry = json_array_get (list, 0);
 
   assert (json_array_size (list) == 1);
   assert (strcmp (json_string_value (json_object_get (entry, "volume")),

@@ -3,7 +3,9 @@
  * check-advice.c: a message has the commands of its advice, and keeps them on
  * its way from a refusal to the list of another host.
  */
+#include "base/json-lists.h"
 #include "check-suite.h"
+#include "health/findings-json.h"
 #include "duetctl/output/output.h"
 
 #define LOST_BETA \
@@ -63,14 +65,15 @@ START_TEST (a_refusal_becomes_the_problem_of_another_host)
 
   complain_collect (true);
   complain_advise (LOST_BETA, "%s is away.", "beta");
-  json_auto_t *why = complain_take_advised (&taken);
+  CLEANUP_FREE char *why = complain_take_advised (&taken);
 
-  json_decref (complain_take_advised (&next));
+  free (complain_take_advised (&next));
   complain_collect (false);
-  findings_advise (&own, FINDING_NO_ETCD, taken, json_string_value (why));
-  json_auto_t *report = findings_json (&own);
+  findings_advise (&own, FINDING_NO_ETCD, taken, why);
+  AUTO (findings, report) = {};
 
-  findings_json_merge (&other, report, "alpha");
+  findings_set (&report, &own);
+  findings_add_all_of_host (&other, &report, "alpha");
   json_auto_t *sent = findings_json_advice (given);
   json_auto_t *received = findings_json_advice (other.first->advice);
 
@@ -109,18 +112,18 @@ START_TEST (collected_errors_nest)
   complain ("dropped");
   complain_collect (true);
   complain_advise (ADVISE ({ ADVICE_REPAIR, "" }), "inner.");
-  json_auto_t *inner = complain_take_advised (&of_inner);
+  CLEANUP_FREE char *inner = complain_take_advised (&of_inner);
 
   complain_collect (false);
   complain ("dropped too");
   complain_silence (false);
   complain ("second");
-  json_auto_t *outer = complain_take_advised (&of_outer);
+  CLEANUP_FREE char *outer = complain_take_advised (&of_outer);
 
   complain_collect (false);
-  ck_assert_mem_eq (json_string_value (inner), "inner.", strlen ("inner."));
+  ck_assert_mem_eq (inner, "inner.", strlen ("inner."));
   ck_assert (of_inner != NULL && of_outer == NULL);
-  ck_assert_str_eq (json_string_value (outer), "first. second");
+  ck_assert_str_eq (outer, "first. second");
 }
 END_TEST
 

@@ -2,6 +2,8 @@
 /*
  * check-gate.c: which copy or member may go, for each step.
  */
+#include "base/json-lists.h"
+#include "base/schema-json.h"
 #include "check-suite.h"
 #include "duetctl/host/gate-facts.h"
 
@@ -129,7 +131,10 @@ START_TEST (the_role_counts_also_while_requests_wait)
   json_auto_t *status = json_pack (
     "{s:s?, s:b, s:{s:b, s:s?}}", "state", nodes[_i].state, "serving", false,
     "peer", "connected", nodes[_i].peer != NULL, "state", nodes[_i].peer);
-  struct node_state node = node_state_of (status);
+  AUTO (node_status, parsed) = {};
+
+  schema_parse (AS (node_status, &parsed), status);
+  struct node_state node = parsed.state;
   struct gate_question question = gate_facts_of_node (GATE_MAINTENANCE, &node);
 
   ck_assert_int_eq (gate_ask (&question), nodes[_i].answer);

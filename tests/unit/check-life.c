@@ -3,6 +3,8 @@
  * check-life.c: a model of one volume at a mirror follows the table of life.c.
  * Commands come in any order, and each step can be interrupted.
  */
+#include "base/json-lists.h"
+#include "base/schema-json.h"
 #include "check-suite.h"
 #include "splitmix.h"
 #include "duetctl/mirror/entry.c"

@@ -3,6 +3,8 @@
  * check-move.c: when the leaving copy can be the source of a move, and what a
  * host's VOLUME.conf takes over from the cluster's record.
  */
+#include "base/json-lists.h"
+#include "base/schema-json.h"
 #include "check-suite.h"
 #include "duetctl/cluster/move.h"
 #include "duetctl/cluster/volume-text.h"

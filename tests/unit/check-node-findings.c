@@ -4,7 +4,9 @@
  * the key "problems" with the same rules.
  */
 #include "base/json-values.h"
+#include "base/json-lists.h"
 #include "check-suite.h"
+#include "health/findings-json.h"
 #include "health/findings-json.h"
 #include "format/reasons.h"
 

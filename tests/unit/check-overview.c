@@ -3,9 +3,9 @@
  * check-overview.c: which moves and rebuilds the page of a cluster shows, and
  * which problems.  In the texts of JSON, ' stands for ".
  */
-#include <glib.h>
-
 #include "base/clock.h"
+#include "base/json-lists.h"
+#include "base/schema-json.h"
 #include "check-suite.h"
 #include "duetctl/cluster/cluster.h"
 #include "health/cluster-view.h"
@@ -131,7 +131,7 @@ START_TEST (a_job_is_stuck_after_a_minute_without_progress)
 END_TEST
 
 static struct overview
-overview_with (const char *view, const struct volume_row *row)
+overview_with (const char *view, const char *rows)
 {
   static const char text[] = "node=alpha 192.0.2.1\nnode=beta 192.0.2.2\n";
   struct overview overview = overview_begin ();
@@ -139,9 +139,8 @@ overview_with (const char *view, const struct volume_row *row)
   setenv ("DUET_NODE", "alpha", 1);
   overview.sources.pair = conf_parse ("pair.conf", text, strlen (text),
                                       (char[CONF_ERROR]){ "" });
-  overview.sources.view = parse (view);
-  overview.sources.volumes.list = g_memdup2 (row, sizeof *row);
-  overview.sources.volumes.count = row != NULL;
+  schema_take (AS (saved_view, &overview.sources.view), parse (view));
+  schema_take (AS (volume_rows, &overview.sources.volumes), parse (rows));
   return overview;
 }
 
@@ -152,16 +151,16 @@ START_TEST (only_lasting_problems_come_from_the_monitors)
     "{'monitor': [{'kind': 'nearly full', 'subject': 'beta:/', 'text': "
     "'a'}, {'kind': 'degraded', 'subject': 'vm', 'text': 'b'}, {'kind': 'not "
     "finished', 'subject': 'beta', 'text': 'f', 'from_view': true}]}",
-    &(struct volume_row){
-      .name = "new", .pool = "", .state = "solo", .facts.problem = "e" });
+    "[{'volume': 'new', 'state': 'solo', 'problem': 'e'}]");
   json_auto_t *monitor = parse (
     "[{'kind': 'node down', 'subject': 'beta', 'text': 'c'}, {'kind': "
     "'not verified', 'subject': 'vm', 'text': 'd'}]");
 
-  overview.sources.findings = findings_json_parse (monitor);
+  schema_parse (AS (findings, &overview.sources.findings), monitor);
   world_parse (&overview.world, &overview.sources);
   overview.verdict = verdict_of (&overview.world);
-  json_auto_t *json = overview_json (&overview);
+  json_auto_t *json = schema_render (
+    (struct schema_ref){ &overview_whole_schema, &overview });
 
   list_foreach (problem, json_object_get (json, "problems"))
     json_object_del (problem, "severity");
@@ -175,14 +174,16 @@ END_TEST
 /* The clock of beta is decades behind. */
 START_TEST (a_report_ages_by_the_clock_of_this_host)
 {
-  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", NULL);
-  json_auto_t *report = parse ("{'time_s': 5}");
-  json_auto_t *before = parse (
-    files_text ("{'systems': {'beta': {'stamp': 7, 'seen_ms': %" PRIu64 "}}}",
-                clock_ms () - 10000));
+  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", "[]");
+  AUTO (saved_view, before) = {};
 
-  cluster_view_add_system (overview.sources.view, "beta", report);
-  cluster_view_stamp (overview.sources.view, before, "beta", _i == 0 ? 7 : 8);
+  schema_take (AS (saved_view, &before),
+               parse (files_text (
+                 "{'systems': {'beta': {'stamp': 7, 'seen_ms': %" PRIu64 "}}}",
+                 clock_ms () - 10000)));
+  cluster_view_stamp (cluster_view_add_system (&overview.sources.view, "beta",
+                                               "", &(struct guest_load){}, 5),
+                      &before, _i == 0 ? 7 : 8);
   world_parse (&overview.world, &overview.sources);
   ck_assert_int_eq (overview.world.hosts[1].report_age_s >= 10, _i == 0);
   ck_assert_uint_lt (overview.world.hosts[1].report_age_s, 1000);
@@ -192,10 +193,10 @@ END_TEST
 START_TEST (an_old_report_leaves_its_copies_unknown)
 {
   CLEANUP_OVERVIEW struct overview overview = overview_with (
-    files_text ("{'systems': {'beta': {'report_age_s': %d}}, "
+    files_text ("{'systems': {'beta': {'seen_ms': %" PRIu64 "}}, "
                 "'nodes': {'vm': {'beta': {'available': true}}}}",
-                WORLD_AGE_S + _i),
-    &(struct volume_row){ .name = "vm", .hosts = { "beta" } });
+                clock_ms () - (WORLD_AGE_S + (uint64_t) _i) * 1000),
+    "[{'volume': 'vm', 'placement': ['beta']}]");
 
   world_parse (&overview.world, &overview.sources);
   ck_assert_int_eq (overview.world.volumes[0].copies[0].is_available,
@@ -217,14 +218,16 @@ static const struct {
 
 START_TEST (a_notice_counts_until_the_run_after_its_end)
 {
-  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", NULL);
+  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", "[]");
   int64_t began_ms = (int64_t) --overview.sources.began_ms;
 
-  overview.sources.notices = parse (files_text (
-    "{'a': {'kind': 'restart', 'volume': 'vm', 'host': 'BETA.example.org', "
-    "'until_ms': %" PRId64 ", 'ended_ms': %" PRId64 "}}",
-    began_ms + notices[_i].until_ms,
-    notices[_i].ended_ms != 0 ? began_ms + notices[_i].ended_ms : 0));
+  schema_take (
+    AS (view_notices, &overview.sources.notices),
+    parse (files_text (
+      "{'a': {'kind': 'restart', 'volume': 'vm', 'host': 'BETA.example.org', "
+      "'until_ms': %" PRId64 ", 'ended_ms': %" PRId64 "}}",
+      began_ms + notices[_i].until_ms,
+      notices[_i].ended_ms != 0 ? began_ms + notices[_i].ended_ms : 0)));
   world_parse (&overview.world, &overview.sources);
   ck_assert_uint_eq (overview.world.job_count, notices[_i].jobs);
   for (size_t i = 0; i < overview.world.job_count; i++) {

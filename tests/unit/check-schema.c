@@ -5,6 +5,8 @@
  */
 #include <limits.h>
 
+#include "base/json-lists.h"
+#include "base/schema-json.h"
 #include "check-suite.h"
 
 #include "base/lists.h"
@@ -146,13 +148,17 @@ derive_outer (void *at)
 }
 
 #define SELF inner
-static SCHEMA_STRUCT (inner, OBJECT, FIELD_KEY (key), FIELD_CONTENT (content, "content"), FIELD (small, "small"));
+static SCHEMA_STRUCT (inner, OBJECT, FIELD_KEY (key),
+                      FIELD_CONTENT (content, "content"),
+                      FIELD (small, "small"));
 #undef SELF
 static SCHEMA_VECTOR (inners, MAP, inner);
 #define SELF outer
 SCHEMA_DECLARE (outer);
-SCHEMA_DERIVED (outer, derive_outer, FIELD_ID (id, "id"), FIELD (offset, "offset"), FIELD_INLINE (inner, inner),
-  FIELD_OF (inners, map, "map"), FIELD_RAW (raw, "raw"), FIELD_UNKNOWN (unknown));
+SCHEMA_DERIVED (outer, derive_outer, FIELD_ID (id, "id"),
+                FIELD (offset, "offset"), FIELD_INLINE (inner, inner),
+                FIELD_OF (inners, map, "map"), FIELD_RAW (raw, "raw"),
+                FIELD_UNKNOWN (unknown));
 #undef SELF
 
 START_TEST (nested_parts_keep_their_keys)
@@ -181,7 +187,8 @@ START_TEST (an_answer_is_found_after_the_text_of_a_login)
 {
   AUTO (sample, sample) = {};
 
-  ck_assert (schema_read_last (AS (sample, &sample), "fun [1] {x\n{\"name\":\"a\"}\nbye {"));
+  ck_assert (schema_read_last (AS (sample, &sample),
+                               "fun [1] {x\n{\"name\":\"a\"}\nbye {"));
   ck_assert_str_eq (sample.name, "a");
   ck_assert (!schema_read_last (AS (sample, &sample), "no {answer}"));
   ck_assert (!sample.exists);

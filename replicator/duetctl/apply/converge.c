@@ -157,7 +157,7 @@ wait_in_sync (const struct work *work)
     uint64_t before = snapshots;
 
     node_status_clear (&status);
-    status = ask_status_quietly_typed (work->control);
+    status = ask_status_quietly (work->control);
     in_sync = status.state.is_in_sync;
     snapshots = in_sync ? missing_snapshots (work, &status) : 0;
     if (snapshots != before)
@@ -173,7 +173,7 @@ wait_in_sync (const struct work *work)
       survey_ms = clock_ms () + CONNECT_MS;
     }
     refusals += !confirm_copy (work, &status);
-    progress_show_waiting_typed (&progress, &status);
+    progress_show_waiting (&progress, &status);
     run_sleep_ms (POLL_MS);
   }
   terminal_clear_line ();
@@ -285,7 +285,7 @@ restart_together (const struct work *work)
 static bool
 is_primary (const struct work *work, int node)
 {
-  AUTO (node_status, own) = ask_status_quietly_typed (work->control);
+  AUTO (node_status, own) = ask_status_quietly (work->control);
   struct node_state state = own.state;
 
   return (node == OWN_NODE ? state.state : state.peer_state) == STATE_PRIMARY;
@@ -302,11 +302,11 @@ switch_to (const struct work *work, int node)
   int status = EXIT_OK;
 
   while (is_primary (work, peer_of (node))) {
-    struct node_result result = switchover_ask_typed (
+    struct node_result result = switchover_ask (
       work->control, node == OWN_NODE ? "this" : "peer", false, NULL);
 
     if (!result.is_refused || clock_ms () > until_ms) {
-      status = ask_check_answer_typed (result);
+      status = ask_check_answer (result);
       break;
     }
     run_sleep_ms (POLL_MS);

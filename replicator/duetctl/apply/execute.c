@@ -219,7 +219,7 @@ write_task (const struct apply *apply)
     .changes_witness = apply->changes_witness,
   };
 
-  return task_write_typed (PAIR_NAME, TASK_APPLY, AS (apply_task, &task));
+  return task_write (PAIR_NAME, TASK_APPLY, AS (apply_task, &task));
 }
 
 int

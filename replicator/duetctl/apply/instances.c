@@ -31,7 +31,7 @@ write_task (const struct apply *apply, const struct instance *instance)
                                    .peer_via = apply->peer_via,
                                    .witness = instance->id };
 
-  return task_write_typed (PAIR_NAME, TASK_WITNESS, AS (apply_task, &task));
+  return task_write (PAIR_NAME, TASK_WITNESS, AS (apply_task, &task));
 }
 
 static bool
@@ -128,7 +128,7 @@ instance_undo (struct apply *apply, const char *id)
 bool
 instance_remove_unused (struct apply *apply, bool only_incomplete)
 {
-  AUTO (strings, paths) = files_glob_typed (instance_path ("*"));
+  AUTO (strings, paths) = files_glob (instance_path ("*"));
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   bool done = volumes_list (&volumes);
   struct instance instance;

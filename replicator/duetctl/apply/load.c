@@ -73,7 +73,7 @@ apply_read_task (enum task_kind kind)
 {
   struct apply_task task = {};
 
-  task_read_typed (PAIR_NAME, kind, AS (apply_task, &task));
+  task_read (PAIR_NAME, kind, AS (apply_task, &task));
   return task;
 }
 

@@ -24,7 +24,7 @@ shared_files_is_key (const struct conf_line *line)
 char *
 shared_files_text (const char *path)
 {
-  char *text = conf_files_text_typed (path);
+  char *text = conf_files_text (path);
 
   if (text == NULL || g_utf8_validate (text, -1, NULL))
     return text;

@@ -143,7 +143,7 @@ step_answer (void)
   remote_read_input (AS (step_request, &request));
   AUTO (step_reply, reply) = { .host = answer_other_host (&request) };
 
-  terminal_show_json_typed (AS (step_reply, &reply));
+  terminal_show_json (AS (step_reply, &reply));
   return EXIT_OK;
 }
 
@@ -155,9 +155,8 @@ ask_host (struct apply *apply, const struct apply_host *host,
 
   if (host == apply->hosts)
     return ask_here (request);
-  if (!remote_send_typed (
-        apply->peer_via, host->node, WORDS ("apply", "--second"),
-        AS (step_request, request), AS (step_reply, &reply))) {
+  if (!remote_send (apply->peer_via, host->node, WORDS ("apply", "--second"),
+                    AS (step_request, request), AS (step_reply, &reply))) {
     apply->peer_is_lost = true;
     complain ("%s does not answer \"duetctl apply\".  Check that it runs, and "
               "that it has the same version of duet.",

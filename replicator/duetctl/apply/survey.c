@@ -199,7 +199,7 @@ describe (const struct wanted *wanted, const char *name,
       .node = node_differences (node, pid, psk, control),
       .proxy = differences (proxy, units_main_pid ("duetproxy", name)),
       .has_old_keys = pid != 0 && has_old_keys (wanted, conf, control),
-      .status = ask_status_quietly_typed (control),
+      .status = ask_status_quietly (control),
     };
     strcpy (entry.id, id);
   }
@@ -418,7 +418,7 @@ describe_volumes (const struct wanted *wanted, const char *only,
       vector_add (&survey->volumes, describe_volume (wanted, one));
   }
   /* A volume that is deleted only here must not be copied back. */
-  AUTO (strings, deleted) = task_list_typed (TASK_DELETE);
+  AUTO (strings, deleted) = task_list (TASK_DELETE);
 
   vector_foreach (name, deleted) {
     struct surveyed_volume entry = describe_volume (wanted, *name);

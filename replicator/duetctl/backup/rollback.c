@@ -114,14 +114,13 @@ static struct snapshot_node
 ask_without_clients (const struct rollback *rollback, int *status)
 {
   struct snapshot_node node = snapshot_node_take (
-    ask_for_status_typed (rollback->socket, status));
+    ask_for_status (rollback->socket, status));
 
   if (rollback->force || node.state.connections == 0)
     return node;
-  snapshot_node_take (AWAIT_typed (.control = rollback->socket,
-                                   .is_over = has_no_clients,
-                                   .limit_ms = LEAVE_MS));
-  return snapshot_node_take (ask_for_status_typed (rollback->socket, status));
+  snapshot_node_take (AWAIT (.control = rollback->socket,
+                             .is_over = has_no_clients, .limit_ms = LEAVE_MS));
+  return snapshot_node_take (ask_for_status (rollback->socket, status));
 }
 
 /* Checks that this node serves and that no other client can write. */
@@ -163,8 +162,7 @@ static bool
 send_rollback (const struct rollback *rollback, const char *name, uint64_t size,
                int *status)
 {
-  *status = ask_to_typed (rollback->socket,
-                          snapshot_rollback_request (name, size));
+  *status = ask_to (rollback->socket, snapshot_rollback_request (name, size));
   return *status == EXIT_OK;
 }
 
@@ -183,8 +181,8 @@ make_safety (struct rollback *rollback, int *status)
   length = strftime (rollback->safety, NAME, SAFETY "%Y-%m-%dT%H%M%S", &local);
   snprintf (rollback->safety + length, NAME - length, ".%03ld",
             now.tv_nsec / 1000000);
-  *status = ask_to_typed (rollback->socket,
-                          snapshot_request ("create", rollback->safety));
+  *status = ask_to (rollback->socket,
+                    snapshot_request ("create", rollback->safety));
   if (*status == EXIT_OK)
     return true;
   complain ("The volume is unchanged.  A rollback first creates a snapshot of\n"
@@ -213,7 +211,7 @@ delete_safety (const char *path)
 
   vector_foreach (one, all.items)
     if (status == EXIT_OK && fnmatch (SAFETY "*T*.???", one->name, 0) == 0)
-      status = ask_to_typed (path, snapshot_request ("delete", one->id));
+      status = ask_to (path, snapshot_request ("delete", one->id));
   return status;
 }
 
@@ -254,8 +252,7 @@ begin (struct rollback *rollback, int *status)
        (check_idle (rollback, status) && check_unchanged (rollback, status))))
     return true;
   send_rollback (rollback, "", rollback->size, status);
-  ask_to_typed (rollback->socket,
-                snapshot_request ("delete", rollback->safety));
+  ask_to (rollback->socket, snapshot_request ("delete", rollback->safety));
   *status = EXIT_REFUSED;
   return false;
 }
@@ -300,10 +297,9 @@ replace_damaged (void *opaque, uint8_t *buffer, uint64_t length,
 
   if (read_at_any_node (rollback, buffer, length, offset))
     return 1;
-  if (ask_to_typed (rollback->socket,
-                    REQUEST ("invalidate", .has_range = true,
-                             .offset = range.offset, .length = range.length)) !=
-      EXIT_OK)
+  if (ask_to (rollback->socket,
+              REQUEST ("invalidate", .has_range = true, .offset = range.offset,
+                       .length = range.length)) != EXIT_OK)
     return fail_with (-1,
                       "no node can read the snapshot at offset %" PRIu64
                       ".  Start both nodes, or choose another snapshot.",
@@ -427,8 +423,8 @@ static int
 resume (struct rollback_request *request)
 {
   struct snapshot_node node = snapshot_node_take (
-    AWAIT_typed (.control = request->socket, .is_over = await_current,
-                 .limit_ms = START_MS));
+    AWAIT (.control = request->socket, .is_over = await_current,
+           .limit_ms = START_MS));
   int status;
 
   if (!await_current (&node.state))
@@ -491,8 +487,7 @@ is_void_since (const char *path, const char *name)
 static uint64_t
 needed_bytes (const char *path, const char *name)
 {
-  struct snapshot_node node = snapshot_node_take (
-    ask_status_quietly_typed (path));
+  struct snapshot_node node = snapshot_node_take (ask_status_quietly (path));
   AUTO (snapshot_changes, changes) = {};
   uint64_t used = node.has_space ? node.used_bytes : node.size_bytes;
   int ignored;
@@ -571,7 +566,7 @@ rollback_check (const struct rollback_request *request, const char *volumes,
   const char *volume = request->volume, *name = request->options.name;
   int status;
   struct snapshot_node node = snapshot_node_take (
-    ask_status_quietly_typed (request->socket));
+    ask_status_quietly (request->socket));
   AUTO (snapshot_list, all) = snapshot_list (request->socket, NULL, &status);
   bool connected = node.state.is_connected;
   size_t here = 0, there = 0;

@@ -50,17 +50,17 @@ snapshot_node_take (struct node_status status)
 int
 snapshot_serve_here (const char *path)
 {
-  AUTO (node_status, node) = ask_status_quietly_typed (path);
+  AUTO (node_status, node) = ask_status_quietly (path);
 
-  return switchover_here_typed (path, &node.state);
+  return switchover_here (path, &node.state);
 }
 
 bool
 snapshot_write_task (const char *volume, bool no_undo)
 {
-  json_auto_t *task = json_pack ("{s:b}", "no_undo", no_undo);
+  const struct task_rollback task = { true, no_undo };
 
-  return task_write (volume, TASK_ROLLBACK, task);
+  return task_write (volume, TASK_ROLLBACK, AS (task_rollback, &task));
 }
 
 bool

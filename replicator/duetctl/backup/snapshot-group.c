@@ -136,7 +136,7 @@ static void
 connect_member (struct group *group, struct member *member)
 {
   const char *socket = member->socket;
-  int status = ask_to_typed (socket, REQUEST ("status"));
+  int status = ask_to (socket, REQUEST ("status"));
 
   if (status != EXIT_OK)
     drop (group, member, status);

@@ -137,8 +137,7 @@ delete_there (const char *path, const char *via, const char *volume,
 {
   const char *const words[] = { "snapshot", what, "--", name, volume, NULL };
   CLEANUP_LOCATION struct location location = location_find (volume);
-  struct snapshot_node node = snapshot_node_take (
-    ask_status_quietly_typed (path));
+  struct snapshot_node node = snapshot_node_take (ask_status_quietly (path));
   int copy = snapshot_copy_of (&location, &node);
   const struct conf_node *peer = copy != -1 ? location.hosts[1 - copy] : NULL;
 

@@ -202,10 +202,10 @@ static int
 end_task (const struct change *change, const char *name, enum task_kind kind,
           struct schema_ref task, struct task_peer *peer)
 {
-  if (!task_read_typed (name, kind, task) || !is_retiring (&change->plan, peer))
+  if (!task_read (name, kind, task) || !is_retiring (&change->plan, peer))
     return EXIT_OK;
   lists_set_text (&peer->via, NULL);
-  if (!task_write_typed (name, kind, task))
+  if (!task_write (name, kind, task))
     return EXIT_REFUSED;
   return kind == TASK_DELETE ? delete_finish (name) : rename_finish (name);
 }
@@ -219,13 +219,13 @@ end_tasks (struct change *change, size_t machine)
 
   (void) machine;
   task_end (PAIR_NAME, TASK_POOL);
-  AUTO (strings, renamed) = task_list_typed (TASK_RENAME);
+  AUTO (strings, renamed) = task_list (TASK_RENAME);
 
   vector_foreach (name, renamed)
     if (status == EXIT_OK)
       status = end_task (change, *name, TASK_RENAME, AS (task_rename, &rename),
                          &rename.peer);
-  AUTO (strings, deleted) = task_list_typed (TASK_DELETE);
+  AUTO (strings, deleted) = task_list (TASK_DELETE);
 
   vector_foreach (name, deleted)
     if (status == EXIT_OK)

@@ -27,7 +27,7 @@ facts_run_script (const struct change *change, size_t i,
   CLEANUP_FREE char *text = format_text ("%s%s", script,
                                          input != NULL ? input : "");
 
-  return remote_script_typed (&change->targets[i], text, words, STEP_MS);
+  return remote_script (&change->targets[i], text, words, STEP_MS);
 }
 
 /* ------------------------------------------------------- this host's copies */
@@ -40,7 +40,7 @@ facts_is_of_pair (const struct volume_conf *conf,
 
   if (pair == NULL || conf == NULL || conf->pair != NULL)
     return true;
-  text = conf_files_text_typed (conf->path);
+  text = conf_files_text (conf->path);
   return text != NULL && inherit_is_of_pair (conf, text, pair);
 }
 
@@ -260,7 +260,7 @@ facts_revoke_at_witness (const struct change *change, const char *destination)
 
   if (!standing_shares_secret (&self->record, self, SECRET_WITNESS))
     return true;
-  CLEANUP_FREE char *output = remote_script_typed (
+  CLEANUP_FREE char *output = remote_script (
     &target, script, WORDS ("describe_logins"), STEP_MS);
   struct machine witness = { .role = ROLE_WITNESS };
 
@@ -278,8 +278,8 @@ facts_revoke_at_witness (const struct change *change, const char *destination)
     return true;
   printf ("Revoking the login of the retired host on %s\n", destination);
   CLEANUP_FREE char *text = format_text ("%s%s", script, keys);
-  CLEANUP_FREE char *revoked = remote_script_typed (&target, text,
-                                                    WORDS ("revoke"), STEP_MS);
+  CLEANUP_FREE char *revoked = remote_script (&target, text, WORDS ("revoke"),
+                                              STEP_MS);
 
   return revoked != NULL;
 }
@@ -417,7 +417,7 @@ facts_survey (struct change *change)
   for (size_t i = 0; i < change->facts.count; i++)
     scripts[i] = start_survey (change, i);
   for (size_t i = 0; i < change->facts.count; i++) {
-    CLEANUP_FREE char *output = remote_script_end_typed (scripts[i]);
+    CLEANUP_FREE char *output = remote_script_end (scripts[i]);
 
     change->is_lost[i] = output == NULL;
     if (output != NULL) {

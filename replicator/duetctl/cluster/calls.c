@@ -60,7 +60,7 @@ calls_ask (const struct volume_conf *pair, const struct conf_node *node,
   if (node - pair->nodes == conf_this_node (pair, host)) {
     CLEANUP_FREE char *input = schema_dump (AS (request, request));
 
-    answers = remote_send_end_typed (
+    answers = remote_send_end (
       run_capture_start (WORDS ("duetctl", "host", "--second"), input, false,
                          0),
       answer);
@@ -115,7 +115,7 @@ calls_sync_all (struct cluster *cluster, const char *key)
   for (int i = 0; i < pair->node_count; i++) {
     AUTO (pairs, errors) = {};
 
-    remote_send_end_typed (calls[i], AS (pairs, &errors));
+    remote_send_end (calls[i], AS (pairs, &errors));
     if (!check_errors (pair->nodes[i].name, errors, key) && has_part[i])
       good = false;
   }
@@ -153,10 +153,9 @@ calls_await_spares (struct cluster *cluster, const char *key)
   for (int round = 0; round < ROUNDS; round++) {
     if (!calls_sync_all (cluster, key))
       return false;
-    AUTO (node_status, status) = AWAIT_typed (.volume = name,
-                                              .is_on_any_host = true,
-                                              .is_over = has_compared,
-                                              .limit_ms = AWAIT_NO_LIMIT);
+    AUTO (node_status, status) = AWAIT (.volume = name, .is_on_any_host = true,
+                                        .is_over = has_compared,
+                                        .limit_ms = AWAIT_NO_LIMIT);
 
     different_blocks = status.verify.different_blocks;
     if (!has_waiting_spare (cluster, key))

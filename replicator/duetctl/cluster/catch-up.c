@@ -306,8 +306,7 @@ static bool
 lacks_login (const struct cluster *cluster)
 {
   AUTO (cluster_hosts, known) = {};
-  bool is_stored = files_load_typed (CLUSTER_LOGINS,
-                                     AS (cluster_hosts, &known));
+  bool is_stored = files_load (CLUSTER_LOGINS, AS (cluster_hosts, &known));
 
   vector_foreach (host, cluster->record.hosts)
     if (is_stored && vector_find (known, id, host->id) == NULL)

@@ -120,7 +120,7 @@ copy_files_read (const char *file, struct copy_contents *contents)
 struct reported_spare
 copy_files_measure (const char *file)
 {
-  AUTO (strings, paths) = files_glob_typed (
+  AUTO (strings, paths) = files_glob (
     files_text ("%s{," SUMS_ENDING ",.snapshots/*}", file));
   struct stat data = { .st_size = 0 }, one;
   uint64_t bytes = 0;

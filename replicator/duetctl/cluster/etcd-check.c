@@ -152,7 +152,7 @@ etcd_check_members (const struct cluster *cluster, bool is_writable,
   AUTO (saved_etcd, result) = { true, is_writable,
                                 check_voters (cluster, findings) };
 
-  world_store_typed (WORLD_ETCD, AS (saved_etcd, &result));
+  world_store (WORLD_ETCD, AS (saved_etcd, &result));
 }
 
 void

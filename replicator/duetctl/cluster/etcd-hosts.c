@@ -220,8 +220,8 @@ static bool
 connects_soon (const struct cluster_entry *entry)
 {
   AUTO (node_status,
-        status) = AWAIT_typed (.volume = entry->name, .is_on_any_host = true,
-                               .is_over = is_connected, .limit_ms = CONNECT_MS);
+        status) = AWAIT (.volume = entry->name, .is_on_any_host = true,
+                         .is_over = is_connected, .limit_ms = CONNECT_MS);
 
   return status.state.is_connected;
 }

@@ -309,7 +309,7 @@ restart_for_move (struct work *work, const char *name)
   complain ("%s: its node restarts, to finish the move to the new etcd.", name);
   complain_collect (true);
   bool is_done = restart_node (name);
-  CLEANUP_FREE char *why = complain_take_typed ();
+  CLEANUP_FREE char *why = complain_take ();
 
   complain_collect (false);
   work->has_nodes |= !is_done;

@@ -92,9 +92,8 @@ has_files (const struct volume_conf *pair, const struct record_host *host)
   const struct conf_node *node = volume_find_node (pair, host->name);
 
   return reach_has_ssh (node) &&
-    remote_ask_quietly_typed (volume_via (pair), node,
-                              WORDS ("host", "--second", "--unused"),
-                              NO_STRUCT);
+    remote_ask_quietly (volume_via (pair), node,
+                        WORDS ("host", "--second", "--unused"), NO_STRUCT);
 }
 
 static void
@@ -249,10 +248,10 @@ await_service (void)
 
     if (now_ms >= until_ms)
       break;
-    AUTO (node_status, last) = AWAIT_typed (.volume = entry->name,
-                                            .is_on_any_host = true,
-                                            .is_over = await_current,
-                                            .limit_ms = until_ms - now_ms);
+    AUTO (node_status, last) = AWAIT (.volume = entry->name,
+                                      .is_on_any_host = true,
+                                      .is_over = await_current,
+                                      .limit_ms = until_ms - now_ms);
   }
 }
 

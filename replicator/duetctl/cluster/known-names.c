@@ -12,19 +12,29 @@
 #include "base/clock.h"
 #include "cluster.h"
 #include "duetctl/host/task.h"
+#include "duetctl/host/world-store.h"
 
-#define NAMES_FILE      "/run/duet-names.json"
 /* The administrator creates it if no other host can be started. */
 #define TRUST_FILE      "/run/duet-trust-names"
 #define HOLD_FILE(name) files_text (PROXY_SOCKET ".hold", name)
 
 enum { POLL_MS = 200 };
 
+/* Returns the key for each name. */
+static struct pairs
+load_names (void)
+{
+  struct pairs names = {};
+
+  world_file_load (WORLD_NAMES, AS (pairs, &names));
+  return names;
+}
+
 static bool
 is_confirmed (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  AUTO (pairs, names) = files_read (pairs, NAMES_FILE);
+  AUTO (pairs, names) = load_names ();
   const char *key = lists_get (names, name);
 
   /* If a rename is undone, VOLUME.conf returns. */
@@ -57,14 +67,14 @@ known_names_save (const struct cluster_record *record)
 {
   AUTO (pairs, before) = {};
   AUTO (pairs, names) = {};
-  bool is_stored = files_load_typed (NAMES_FILE, AS (pairs, &before));
+  bool is_stored = world_file_load (WORLD_NAMES, AS (pairs, &before));
 
   vector_foreach (entry, record->volumes)
     lists_set (&names, entry->name, entry->key);
   if (!is_stored || !schema_equal (AS (pairs, &names), AS (pairs, &before)))
-    files_publish_typed (NAMES_FILE, AS (pairs, &names));
+    world_store (WORLD_NAMES, AS (pairs, &names));
   if (files_exists (TRUST_FILE))
-    files_save_typed (TRUST_FILE, NO_STRUCT);
+    files_delete (TRUST_FILE);
   vector_foreach (name, before) {
     const char *key = lists_get (names, name->key);
 
@@ -83,7 +93,7 @@ known_names_save (const struct cluster_record *record)
 void
 known_names_expire (void)
 {
-  AUTO (pairs, before) = files_read (pairs, NAMES_FILE);
+  AUTO (pairs, before) = load_names ();
   AUTO (pairs, used) = {};
 
   vector_foreach (name, before)
@@ -94,7 +104,7 @@ known_names_expire (void)
     else
       hold_new_clients (name->key, false);
   if (used.count < before.count)
-    files_publish_typed (NAMES_FILE, AS (pairs, &used));
+    world_store (WORLD_NAMES, AS (pairs, &used));
 }
 
 bool

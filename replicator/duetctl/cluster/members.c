@@ -17,10 +17,9 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/apply/apply.h"
 #include "members.h"
+#include "duetctl/host/world-store.h"
 
-#define LOCK_KEY   CLUSTER_PREFIX "members-lock"
-/* Since when each member is silent, and the hosts that have failed. */
-#define STATE_FILE "/run/duet-members.json"
+#define LOCK_KEY CLUSTER_PREFIX "members-lock"
 
 enum {
   LOCK_S = 120,
@@ -30,7 +29,7 @@ enum {
   STEPS_MAX = 3 * HOSTS_MAX,
 };
 
-/* The content of STATE_FILE. */
+/* The part WORLD_VOTERS. */
 struct members_state {
   struct counts failed; /* by host: until when it gets no member */
   struct counts silent; /* by member: since when it has not answered */
@@ -76,7 +75,7 @@ open_members (struct members *members, struct cluster *cluster,
                                .is_commanded = is_commanded,
                                .prepared = NO_HOST };
   if (!is_commanded)
-    files_load_typed (STATE_FILE, AS (members_state, &members->state));
+    world_file_load (WORLD_VOTERS, AS (members_state, &members->state));
   return instance_read (conf_value (cluster->pair, "etcd-ca"),
                         &members->instance);
 }
@@ -599,7 +598,7 @@ replace_lost_member (struct members *members)
 {
   complain_collect (true);
   bool good = take_steps (members);
-  CLEANUP_FREE char *why = complain_take_typed ();
+  CLEANUP_FREE char *why = complain_take ();
 
   complain_collect (false);
   if (!good)
@@ -632,7 +631,7 @@ members_watch (struct cluster *cluster, struct findings *findings)
                    members.state.failure);
   if (!schema_equal (AS (members_state, &before),
                      AS (members_state, &members.state)))
-    files_save_typed (STATE_FILE, AS (members_state, &members.state));
+    world_store (WORLD_VOTERS, AS (members_state, &members.state));
 }
 
 /* ------------------------------------------------------------- the commands */

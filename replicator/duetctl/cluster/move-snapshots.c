@@ -5,9 +5,7 @@
  * node is asked once after a boot.
  */
 #include "cluster.h"
-
-/* The keys of the volumes whose nodes have been asked. */
-#define CHECKED_FILE "/run/duet-move-snapshots.json"
+#include "duetctl/host/world-store.h"
 
 /* sync.c deletes these snapshots before it calls a volume complete. */
 static bool
@@ -27,8 +25,8 @@ check_node (struct cluster *cluster, const char *key, const char *name)
   AUTO (snapshot_list, list) = {};
 
   complain_silence (true);
-  bool answers = ask_volume_typed (name, REQUEST ("snapshots"),
-                                   AS (snapshot_list, &list));
+  bool answers = ask_volume (name, REQUEST ("snapshots"),
+                             AS (snapshot_list, &list));
 
   complain_silence (false);
   vector_foreach (one, list.items)
@@ -44,7 +42,8 @@ move_snapshots_check (struct cluster *cluster)
   AUTO (flags, checked) = {};
   AUTO (cluster_record, record) = {};
 
-  files_load_typed (CHECKED_FILE, AS (flags, &before));
+  /* These are the keys of the volumes whose nodes have been asked. */
+  world_file_load (WORLD_SNAPSHOTS, AS (flags, &before));
   cluster_record_set (&record, &cluster->record);
 
   vector_foreach (entry, record.volumes) {
@@ -59,5 +58,5 @@ move_snapshots_check (struct cluster *cluster)
       return;
   }
   if (!schema_equal (AS (flags, &before), AS (flags, &checked)))
-    files_save_typed (CHECKED_FILE, AS (flags, &checked));
+    world_store (WORLD_SNAPSHOTS, AS (flags, &checked));
 }

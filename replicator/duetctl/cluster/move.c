@@ -93,8 +93,8 @@ check_direct_clients (struct move *move, const struct node_state *node,
 static bool
 check_both_nodes (struct move *move)
 {
-  AUTO (node_status, own) = ask_status_quietly_typed (move->control);
-  AUTO (node_status, other) = ask_status_quietly_typed (move->other_control);
+  AUTO (node_status, own) = ask_status_quietly (move->control);
+  AUTO (node_status, other) = ask_status_quietly (move->other_control);
 
   return check_direct_clients (move, &other.state, move->keeper->name) &&
     check_direct_clients (move, &own.state,
@@ -120,7 +120,7 @@ check_second_copy (const struct move *move, const struct place_volume *volume)
 static bool
 warn_of_rebuild (struct move *move)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (move->name, NULL);
+  AUTO (node_status, status) = volume_ask_status (move->name, NULL);
 
   if (status.state.is_paused)
     printf ("%s: WARNING: it is paused.  The move gives up the older data on "
@@ -149,8 +149,8 @@ check_source (void *opaque)
 
   if (!is_still_wanted (move))
     return false;
-  AUTO (node_status, own) = ask_status_quietly_typed (move->control);
-  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (move->control);
+  AUTO (node_status, own) = ask_status_quietly (move->control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly (move->control);
   const struct move_state state = { .leaving = &own,
                                     .snapshots = snapshots,
                                     .epoch = move->epoch,
@@ -200,8 +200,7 @@ create_snapshot (struct move *move, unsigned round)
   for (int tries = 1; !done && tries <= ATTEMPTS; tries++) {
     if (tries < ATTEMPTS)
       complain_silence (true);
-    done = ask_to_typed (move->control, snapshot_request ("create", name)) ==
-      EXIT_OK;
+    done = ask_to (move->control, snapshot_request ("create", name)) == EXIT_OK;
     if (tries < ATTEMPTS)
       complain_silence (false);
     if (!done)
@@ -213,7 +212,7 @@ create_snapshot (struct move *move, unsigned round)
     return use_other (move, "no snapshot can be created to track the changes");
   strcpy (move->snapshot, name);
   return !move->releases ||
-    ask_to_typed (move->control, snapshot_request ("release", name)) == EXIT_OK;
+    ask_to (move->control, snapshot_request ("release", name)) == EXIT_OK;
 }
 
 static bool
@@ -238,8 +237,8 @@ await_rollback (struct move *move)
 {
   for (uint64_t until_ms = clock_ms () + SWITCH_MS; check_source (move);
        run_sleep_ms (RETRY_MS)) {
-    AUTO (node_status, own) = ask_status_quietly_typed (move->control);
-    AUTO (node_status, other) = ask_status_quietly_typed (move->other_control);
+    AUTO (node_status, own) = ask_status_quietly (move->control);
+    AUTO (node_status, other) = ask_status_quietly (move->other_control);
 
     if (own.state.connections + other.state.connections > 0)
       until_ms = clock_ms () + SWITCH_MS;
@@ -252,7 +251,7 @@ await_rollback (struct move *move)
 static bool
 fill (struct move *move)
 {
-  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (move->control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly (move->control);
   unsigned rounds = move_check_rounds (snapshots.items);
   uint64_t left = UINT64_MAX;
 
@@ -284,8 +283,8 @@ ask_until_accepted (const struct move *move, bool pauses)
 
   for (int tries = 0; tries < ATTEMPTS || clock_ms () < until_ms; tries++) {
     struct node_result result = pauses
-      ? ask_quietly_typed (move->control, REQUEST ("pause"), NO_STRUCT)
-      : switchover_ask_typed (move->control, "peer", false, NULL);
+      ? ask_quietly (move->control, REQUEST ("pause"), NO_STRUCT)
+      : switchover_ask (move->control, "peer", false, NULL);
 
     if (result.exists && !result.is_refused)
       return true;
@@ -306,18 +305,18 @@ serves_alone (const struct node_state *node)
 static bool
 pause_link (struct move *move)
 {
-  AUTO (node_status, own) = ask_status_quietly_typed (move->control);
+  AUTO (node_status, own) = ask_status_quietly (move->control);
 
   if (!own.state.is_in_sync)
     return fail_with (false, "%s is no longer in sync: %s.", move->name,
                       format_or_dash (own.reason_text));
   ask_until_accepted (move, false);
-  AUTO (node_status, before) = ask_status_quietly_typed (move->other_control);
+  AUTO (node_status, before) = ask_status_quietly (move->other_control);
 
   if (before.state.is_in_charge && ask_until_accepted (move, true)) {
-    AUTO (node_status, after) = AWAIT_typed (.control = move->other_control,
-                                             .is_over = serves_alone,
-                                             .limit_ms = SWITCH_MS);
+    AUTO (node_status, after) = AWAIT (.control = move->other_control,
+                                       .is_over = serves_alone,
+                                       .limit_ms = SWITCH_MS);
     struct node_state keeper = after.state;
 
     move->change.paused = keeper.generation;
@@ -413,9 +412,9 @@ send_copy (struct move *move)
 static bool
 check_keeper (const struct move *move)
 {
-  AUTO (node_status, own) = ask_status_quietly_typed (move->control);
-  AUTO (node_status, other) = ask_status_quietly_typed (move->other_control);
-  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (move->control);
+  AUTO (node_status, own) = ask_status_quietly (move->control);
+  AUTO (node_status, other) = ask_status_quietly (move->other_control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly (move->control);
   const struct move_state state = { .leaving = &own, .keeper = &other };
   const char *missing = move_check_missing (snapshots.items, false);
   enum gate_answer answer = GATE_ASK (
@@ -454,15 +453,14 @@ delete_snapshots (const struct move *move, const char *control)
 {
   if (control == NULL)
     return;
-  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly (control);
   char start[CONF_HOST];
 
   snprintf (start, sizeof start, MOVE_SNAPSHOT "%" PRIu64 "-",
             move->change.serial);
   vector_foreach (one, snapshots.items)
     if (strncmp (one->name, start, strlen (start)) == 0)
-      ask_quietly_typed (control, snapshot_request ("delete", one->id),
-                         NO_STRUCT);
+      ask_quietly (control, snapshot_request ("delete", one->id), NO_STRUCT);
 }
 
 static bool
@@ -520,10 +518,10 @@ prepare_next (struct move *move, int attempt)
             cluster_host_name (move->cluster, move->cluster->me), move->why);
   else
     printf ("%s: the move begins again, because %s\n", move->name, move->why);
-  AUTO (node_status, last) = AWAIT_typed (.volume = move->name,
-                                          .is_over = await_in_sync,
-                                          .limit_ms = SWITCH_MS,
-                                          .has_progress = await_resync_runs);
+  AUTO (node_status, last) = AWAIT (.volume = move->name,
+                                    .is_over = await_in_sync,
+                                    .limit_ms = SWITCH_MS,
+                                    .has_progress = await_resync_runs);
 
   return true;
 }
@@ -536,7 +534,7 @@ has_sent_all (const char *control, const struct node_state *node)
 {
   if (!node->is_in_sync)
     return false;
-  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly (control);
 
   return snapshots.exists && move_check_missing (snapshots.items, true) == NULL;
 }
@@ -551,7 +549,7 @@ await_new_copy (struct move *move)
   CLEANUP_FREE char *control = find_node_on (move->name, conf, move->keeper);
 
   while (control != NULL && clock_ms () < until_ms) {
-    AUTO (node_status, status) = ask_status_quietly_typed (control);
+    AUTO (node_status, status) = ask_status_quietly (control);
 
     if (has_sent_all (control, &status.state)) {
       terminal_clear_line ();
@@ -559,7 +557,7 @@ await_new_copy (struct move *move)
     }
     if (status.state.is_connected && !status.state.lacks_etcd)
       until_ms = clock_ms () + CONNECT_MS;
-    progress_show_waiting_typed (&progress, &status);
+    progress_show_waiting (&progress, &status);
     run_sleep_ms (POLL_MS);
   }
   return fail_with (false,

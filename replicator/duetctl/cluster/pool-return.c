@@ -79,7 +79,7 @@ note_error (struct cluster *cluster, const char *key)
 static bool
 has_pool (const struct cluster *cluster, const char *pool)
 {
-  AUTO (strings, pools) = pool_list_typed (cluster->pair);
+  AUTO (strings, pools) = pool_list (cluster->pair);
 
   return lists_has_text (pools, pool);
 }

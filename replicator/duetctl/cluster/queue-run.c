@@ -8,6 +8,7 @@
 #include "duetctl/host/task.h"
 #include "queue.h"
 #include "shutdown.h"
+#include "duetctl/host/world-store.h"
 
 #define LOCK_NAME ".rebalance"
 
@@ -20,8 +21,11 @@ enum { RETRY_MS = 60000 };
 static bool
 may_begin_here (const struct cluster *cluster)
 {
+  AUTO (raw, shutdown) = {};
+
   return !cluster->record.is_frozen && !task_is_locked (PAIR_NAME) &&
-    !task_exists (PAIR_NAME, TASK_APPLY) && !files_exists (SHUTDOWN_FILE);
+    !task_exists (PAIR_NAME, TASK_APPLY) &&
+    !world_file_load (WORLD_SHUTDOWN, AS (raw, &shutdown));
 }
 
 void
@@ -65,7 +69,7 @@ attempt (struct cluster *cluster, struct queue_claim claim)
   complain_collect (true);
   bool done = move_copy_guarded (cluster, claim.name, claim.from, claim.to,
                                  &(struct move_guard){ is_queued, &claim });
-  CLEANUP_FREE char *error = complain_take_typed ();
+  CLEANUP_FREE char *error = complain_take ();
 
   complain_collect (false);
   claim.took_ms = clock_ms () - began_ms;

@@ -40,7 +40,7 @@ scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
                                                  entry->pool);
   struct scan scan = {};
 
-  files_load_typed (SCAN_FILE (key), AS (scan, &scan));
+  files_load (SCAN_FILE (key), AS (scan, &scan));
   if (scan.serial != entry->serial)
     scan = (struct scan){ .serial = entry->serial };
   bool good = copy_files_scan (file, &scan.offset, until_ms);
@@ -50,7 +50,7 @@ scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
     return fail_advising (
       false, ADVISE ({ ADVICE_FREE_POOL, "" }),
       "A superseded copy may have these blocks, and no other host has room.");
-  return files_save_typed (SCAN_FILE (key), AS (scan, &scan));
+  return files_save (SCAN_FILE (key), AS (scan, &scan));
 }
 
 /* Allows the new host to delete its spares, if it needs their room. */
@@ -196,7 +196,7 @@ await_only_member (struct cluster *cluster, const struct replacement *change)
 
   for (uint64_t until_ms = clock_ms () + SERVE_MS; clock_ms () < until_ms;
        run_sleep_ms (POLL_MS)) {
-    AUTO (node_status, status) = volume_ask_status_typed (entry->name, NULL);
+    AUTO (node_status, status) = volume_ask_status (entry->name, NULL);
     struct node_state node = status.state;
     struct place_generation now = { .of_node = node.generation,
                                     .is_undecided = node.awaits_generation };
@@ -296,7 +296,7 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
       continue;
     bool good = check_rebuild (cluster, volume, until_ms, &is_ready);
     CLEANUP_ADVICE struct advice *advice = NULL;
-    CLEANUP_FREE char *why = complain_take_advised_typed (&advice);
+    CLEANUP_FREE char *why = complain_take_advised (&advice);
 
     if (!good)
       findings_advise (findings, FINDING_NOT_REBUILT, advice,
@@ -354,7 +354,7 @@ report_refused_copies (struct cluster *cluster, struct findings *findings)
       continue;
     const char *name = cluster_entry (cluster, volume->key)->name;
     const char *host = view_name (cluster, peer);
-    AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
+    AUTO (node_status, status) = volume_ask_status (name, NULL);
 
     if (status.reason == REASON_OTHER_PEER_HERE ||
         status.reason == REASON_OTHER_PEER_THERE)

@@ -21,11 +21,6 @@
 #include "spares.h"
 #include "version.h"
 
-/* The previous report.  It is in /run, so the wait for a rebuild begins again
- * after a boot.
- */
-#define LAST_REPORT "/run/duet-report.json"
-
 /* LAST is from the previous report. */
 static struct reported_copy
 describe_copy (const struct volume_conf *conf, const struct volume_row *row,
@@ -64,8 +59,7 @@ describe_copy (const struct volume_conf *conf, const struct volume_row *row,
 static void
 add_arrivals (struct report *report, const char *folder)
 {
-  AUTO (strings,
-        paths) = files_glob_typed (files_text ("%s/*." COPY_NEW, folder));
+  AUTO (strings, paths) = files_glob (files_text ("%s/*." COPY_NEW, folder));
   struct stat file;
 
   vector_foreach (path, paths)
@@ -83,7 +77,7 @@ add_pool (const struct cluster *cluster, struct report *report,
 {
   char folder[POOL_PATH];
   bool is_down = pool_health_is_down (cluster->pair, pool, NULL);
-  struct pool_facts state = pool_measure_typed (
+  struct pool_facts state = pool_measure (
     cluster->pair, pool, cluster_host_name (cluster, cluster->me));
 
   /* Such a pool has no usable room. */
@@ -96,7 +90,7 @@ add_pool (const struct cluster *cluster, struct report *report,
   vector_add (&report->pools, state);
   if (is_down)
     return;
-  AUTO (strings, paths) = files_glob_typed (
+  AUTO (strings, paths) = files_glob (
     files_text ("%s/*.img", pools_data_folder (cluster->pair, pool, folder)));
   AUTO (left_notes, left) = left_files_load ();
 
@@ -207,7 +201,7 @@ add_findings (const struct cluster *cluster, struct report *report)
                                        [WORLD_MONITOR] = AS (saved_monitor,
                                                              &monitor) } };
 
-  world_file_read_typed (&parts);
+  world_file_read (&parts);
   report->has_findings = true;
   findings_add_all (&report->findings, &timer.findings, "");
   pool_health_add_findings (&report->findings, cluster->pair);
@@ -228,7 +222,7 @@ add_findings (const struct cluster *cluster, struct report *report)
 bool
 report_send (struct cluster *cluster)
 {
-  AUTO (strings, pools) = pool_list_typed (cluster->pair);
+  AUTO (strings, pools) = pool_list (cluster->pair);
   AUTO (report, last) = {};
   AUTO (report, report) = {
     .exists = true,
@@ -241,11 +235,12 @@ report_send (struct cluster *cluster)
     .knows_maintenance = true,
   };
 
-  files_load_typed (LAST_REPORT, AS (report, &last));
+  /* It is in /run, so the wait for a rebuild begins again after a boot. */
+  world_file_load (WORLD_REPORT, AS (report, &last));
   add_findings (cluster, &report);
   report.guests = hints_describe_guests (cluster, &last);
-  if (files_exists (SHUTDOWN_FILE)) {
-    files_load_typed (SHUTDOWN_FILE, AS (reported_shutdown, &report.shutdown));
+  if (world_file_load (WORLD_SHUTDOWN,
+                       AS (reported_shutdown, &report.shutdown))) {
     /* The timers have stopped, so they would not withdraw a solved problem. */
     report.has_findings = report.has_monitor = false;
   }
@@ -255,7 +250,7 @@ report_send (struct cluster *cluster)
   if (!add_copies (cluster, &report, &last))
     return false;
   add_spares (cluster, &report);
-  return files_save_typed (LAST_REPORT, AS (report, &report)) &&
+  return world_store (WORLD_REPORT, AS (report, &report)) &&
     cluster_report (cluster, &report);
 }
 
@@ -267,7 +262,7 @@ report_findings (const struct cluster *cluster, const struct findings *findings,
   struct saved_timer saved = { *findings, revision, .exists = true };
   AUTO (report, fresh) = {};
 
-  world_store_typed (WORLD_TIMER, AS (saved_timer, &saved));
+  world_store (WORLD_TIMER, AS (saved_timer, &saved));
   add_findings (cluster, &fresh);
   if (report == NULL)
     return;
@@ -432,9 +427,9 @@ add_volume (const struct cluster *cluster, struct saved_view *view,
                                                   host->key);
 
     if (copy->exists)
-      cluster_view_add_node_typed (view, entry->name,
-                                   cluster_host_name (cluster, host->key),
-                                   &copy->facts, copy->bytes);
+      cluster_view_add_node (view, entry->name,
+                             cluster_host_name (cluster, host->key),
+                             &copy->facts, copy->bytes);
   }
 }
 
@@ -476,10 +471,10 @@ add_hosts (const struct cluster *cluster, struct saved_view *view,
     if (!report->exists)
       continue;
     add_pools (&own, view, host);
-    cluster_view_stamp_typed (
-      cluster_view_add_system_typed (view, host->name, report->version,
-                                     &report->load, report->time_s),
-      before, report->stamp);
+    cluster_view_stamp (cluster_view_add_system (view, host->name,
+                                                 report->version, &report->load,
+                                                 report->time_s),
+                        before, report->stamp);
     if (!has_sender && report->has_monitor && !report->sends_no_mails) {
       has_sender = true;
       view->mails_elsewhere = !is_me;
@@ -494,7 +489,7 @@ load_view (void)
 {
   struct saved_view view = {};
 
-  world_file_load_typed (WORLD_CLUSTER, AS (saved_view, &view));
+  world_file_load (WORLD_CLUSTER, AS (saved_view, &view));
   return view;
 }
 
@@ -522,7 +517,7 @@ report_publish (const struct cluster *cluster)
 
     schema_copy (AS (view_queue, &view.queue), AS (queue_status, &queue));
   }
-  world_store_typed (WORLD_CLUSTER, AS (saved_view, &view));
+  world_store (WORLD_CLUSTER, AS (saved_view, &view));
 }
 
 void
@@ -530,7 +525,7 @@ report_failure (const struct findings *findings)
 {
   struct saved_view view = { .exists = true, .findings = *findings };
 
-  world_store_typed (WORLD_CLUSTER, AS (saved_view, &view));
+  world_store (WORLD_CLUSTER, AS (saved_view, &view));
 }
 
 /* Programs poll the list, so it does not wait for an etcd that the last
@@ -580,7 +575,7 @@ report_pool (const struct volume_conf *pair, const char *pool)
   struct pool_hosts hosts = {};
 
   if (me != -1)
-    vector_add (&hosts, pool_measure_typed (pair, pool, pair->nodes[me].name));
+    vector_add (&hosts, pool_measure (pair, pool, pair->nodes[me].name));
   for (int i = 0; i < pair->node_count; i++) {
     const struct pool_facts *found = &(
       struct pool_facts){ .host = pair->nodes[i].name };

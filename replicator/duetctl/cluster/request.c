@@ -56,6 +56,6 @@ bool
 request_send (const struct volume_conf *conf, const struct conf_node *node,
               const struct request *request, struct schema_ref answer)
 {
-  return remote_send_typed (volume_via (conf), node, REQUEST_COMMAND,
-                            AS (request, request), answer);
+  return remote_send (volume_via (conf), node, REQUEST_COMMAND,
+                      AS (request, request), answer);
 }

@@ -158,7 +158,7 @@ restart_use_applied (const char *name, struct command *command)
 {
   AUTO (restart_saved, saved) = {};
 
-  if (!files_load_typed (SAVED (name), AS (restart_saved, &saved)))
+  if (!files_load (SAVED (name), AS (restart_saved, &saved)))
     return;
   AUTO (strings, fresh) = list_words (command);
   AUTO (strings, words) = restart_merge (saved.words, fresh, saved.is_renamed);
@@ -280,7 +280,7 @@ restart_prepare (const char *name, const char *next_name, const char *text)
 
   return saved.words.count == 0 ||
     (restart_check (name, text) &&
-     files_publish_typed (SAVED (next_name), AS (restart_saved, &saved)));
+     files_publish (SAVED (next_name), AS (restart_saved, &saved)));
 }
 
 bool
@@ -294,14 +294,14 @@ restart_prepare_etcd (const char *name, const struct command *command)
   if (!check_start (name, NULL, saved.words))
     return false;
   return schema_equal (AS (strings, &saved.words), AS (strings, &fresh)) ||
-    files_publish_typed (SAVED (name), AS (restart_saved, &saved));
+    files_publish (SAVED (name), AS (restart_saved, &saved));
 }
 
 void
 restart_end (const char *name)
 {
   if (files_exists (SAVED (name)))
-    files_save_typed (SAVED (name), NO_STRUCT);
+    files_delete (SAVED (name));
 }
 
 /* ------------------------------------------------------------- for the peer */
@@ -316,7 +316,7 @@ restart_applied_text (const char *name)
   const char *lines[CONF_LINES_MAX] = { NULL };
   char plain[VALUES_TEXT];
 
-  if (conf == NULL || (file = conf_files_text_typed (conf->path)) == NULL)
+  if (conf == NULL || (file = conf_files_text (conf->path)) == NULL)
     return NULL;
   /* The record could not store such a text, and would lose its present one. */
   if (!g_utf8_validate (file, -1, NULL))

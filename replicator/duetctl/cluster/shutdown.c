@@ -17,6 +17,7 @@
 #include "net/probe.h"
 #include "net/time-limits.h"
 #include "shutdown.h"
+#include "duetctl/host/world-store.h"
 
 enum {
   HOSTS_POLL_MS = 1000,
@@ -47,7 +48,7 @@ report_shutdown (struct cluster *cluster, bool guests_stopped)
 
   if (lock == -1)
     return false;
-  if (!files_save_typed (SHUTDOWN_FILE, AS (reported_shutdown, &state)))
+  if (!world_store (WORLD_SHUTDOWN, AS (reported_shutdown, &state)))
     return false;
   return report_send (cluster);
 }

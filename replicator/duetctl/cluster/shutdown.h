@@ -11,9 +11,6 @@
 #define SHUTDOWN_FIRST_STEP "--before-nodes-stop"
 #define SHUTDOWN_STEP       "--before-etcd-stops"
 
-/* During a shutdown, this file has the key "shutdown" of this host's report. */
-#define SHUTDOWN_FILE "/run/duet-shutdown.json"
-
 /* Both return the exit status.  Only its unit limits the time of the first. */
 int shutdown_await_hosts (void);
 int shutdown_await_peers (void);

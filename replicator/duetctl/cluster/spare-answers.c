@@ -32,7 +32,7 @@ read_own_copy (const char *name, struct copy_contents *contents)
 struct cluster_keeper
 spare_answers_describe_keeper (const char *name)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
+  AUTO (node_status, status) = volume_ask_status (name, NULL);
   struct cluster_keeper keeper = {
     .counter = META_UNKNOWN,
     .is_unconfirmed = status.is_unconfirmed,
@@ -83,7 +83,7 @@ static void
 add_answer (struct reported_copy *copy, const char *name,
             struct reported_spares spares)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
+  AUTO (node_status, status) = volume_ask_status (name, NULL);
   struct reported_answer *answer = &copy->answer;
   struct copy_contents contents;
   const struct gen_record *record = &contents.meta.record;
@@ -127,7 +127,7 @@ spare_answers_add (const struct cluster *cluster, struct reported_copies copies,
 static bool
 has_comparison (const char *name, const char *wanted)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
+  AUTO (node_status, status) = volume_ask_status (name, NULL);
 
   return strcmp (comparison_of (&status), wanted) == 0;
 }
@@ -166,13 +166,12 @@ spare_answers_compare (const struct cluster *cluster,
     CLEANUP_FREE char *control = volume_control (*name, conf);
 
     /* If the node refuses, the next run asks again. */
-    ask_quietly_typed (control, REQUEST ("verify"), NO_STRUCT);
+    ask_quietly (control, REQUEST ("verify"), NO_STRUCT);
     uint64_t now_ms = clock_ms ();
-    AUTO (node_status, status) = AWAIT_typed (.control = control,
-                                              .is_over = has_compared,
-                                              .limit_ms = now_ms < until_ms
-                                                ? until_ms - now_ms
-                                                : 0);
+    AUTO (node_status,
+          status) = AWAIT (.control = control, .is_over = has_compared,
+                           .limit_ms = now_ms < until_ms ? until_ms - now_ms
+                                                         : 0);
 
     if (status.state.is_verifying)
       return;

@@ -32,7 +32,7 @@ add_files (const struct cluster *cluster, const char *pool, const char *pattern,
            struct strings *files)
 {
   char folder[POOL_PATH];
-  AUTO (strings, paths) = files_glob_typed (files_text (
+  AUTO (strings, paths) = files_glob (files_text (
     "%s/%s", pools_data_folder (cluster->pair, pool, folder), pattern));
 
   vector_foreach (path, paths) {
@@ -49,7 +49,7 @@ static struct strings
 find_files (const struct cluster *cluster, const char *pattern)
 {
   struct strings files = {};
-  AUTO (strings, pools) = pool_list_typed (cluster->pair);
+  AUTO (strings, pools) = pool_list (cluster->pair);
 
   vector_foreach (pool, pools)
     if (!pool_health_is_down (cluster->pair, *pool, NULL))
@@ -268,7 +268,7 @@ spares_collect (struct cluster *cluster)
     enum spare_verdict verdict = judge (cluster, &spare, is_locked);
 
     if (verdict == SPARE_DELETE && delete_copy (NULL, file))
-      files_save_typed (newer, NO_STRUCT);
+      files_delete (newer);
     /* The current copies move on, and the evidence disappears. */
     if (verdict == SPARE_OWN_WRITES && !files_exists (newer))
       files_save_text (newer, "", 0600);

@@ -34,7 +34,7 @@ void
 sync_note_error (struct cluster *cluster, const char *key)
 {
   struct advice *advice = NULL;
-  CLEANUP_FREE char *text = complain_take_advised_typed (&advice);
+  CLEANUP_FREE char *text = complain_take_advised (&advice);
 
   if (lists_get (cluster->errors, key) == NULL)
     vector_add (&cluster->advice, NULL);
@@ -62,7 +62,7 @@ sync_forget_errors (struct cluster *cluster)
 bool
 sync_write_task (const char *name)
 {
-  return task_write_typed (name, TASK_PLACE, AS (pairs, &(struct pairs){}));
+  return task_write (name, TASK_PLACE, AS (pairs, &(struct pairs){}));
 }
 
 /* -------------------------------------------------------------- VOLUME.conf */
@@ -72,8 +72,7 @@ static char *
 read_settings (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (name);
-  CLEANUP_FREE char *file = conf != NULL ? conf_files_text_typed (conf->path)
-                                         : NULL;
+  CLEANUP_FREE char *file = conf != NULL ? conf_files_text (conf->path) : NULL;
   const struct conf_line *placement = conf_find (conf, "placement");
   const char *lines[CONF_LINES_MAX] = { NULL };
 
@@ -199,7 +198,7 @@ leave_staying_copy (const char *name)
 
   if (conf == NULL || conf_is_elsewhere (conf) || !must_leave_files (conf))
     return true;
-  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
+  AUTO (node_status, status) = volume_ask_status (name, conf);
 
   if (status.state.is_in_charge)
     return true;
@@ -262,7 +261,7 @@ check_place (const struct own *own)
 static bool
 confirm_only_copy (const struct own *own)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (own->name, NULL);
+  AUTO (node_status, status) = volume_ask_status (own->name, NULL);
   struct gen_record meta;
   bool is_complete = metadata_read (NULL, own->file, &meta) &&
     meta.data == DATA_CURRENT;
@@ -466,7 +465,7 @@ follow_volume (struct cluster *cluster, const char *key)
     return carry_out (&own, is_adopted ? steps | PLACE_CONFIGURE : steps);
   /* An interrupted move may have paused the link. */
   if (strcmp (entry->next.from, cluster->me) == 0)
-    ask_volume_typed (name, REQUEST ("resume"), NO_STRUCT);
+    ask_volume (name, REQUEST ("resume"), NO_STRUCT);
   /* Another host may have renamed or moved the volume meanwhile. */
   return cluster_update (cluster, cancel_change, &own);
 }
@@ -509,8 +508,7 @@ remove_volume (const struct cluster *cluster, const struct volume *volume,
   return units_stop (volume->name) &&
     (!has_copy || left_files_note (volume->name, volume->conf, false)) &&
     delete_default_proxy_state (volume->name) &&
-    metadata_forget (volume->name) &&
-    files_save_typed (volume->conf->path, NO_STRUCT);
+    metadata_forget (volume->name) && files_delete (volume->conf->path);
 }
 
 /* A client that waits for the proxy means the volume that has the name now.
@@ -659,7 +657,7 @@ finish_rename (const char *name, const char *new_name)
 static void
 finish_renames (struct cluster *cluster)
 {
-  AUTO (strings, names) = task_list_typed (TASK_RENAME);
+  AUTO (strings, names) = task_list (TASK_RENAME);
 
   vector_foreach (one, names) {
     const char *name = *one;
@@ -677,7 +675,7 @@ finish_renames (struct cluster *cluster)
 static void
 end_orphaned_tasks (void)
 {
-  AUTO (strings, names) = task_list_typed (TASK_PLACE);
+  AUTO (strings, names) = task_list (TASK_PLACE);
 
   vector_foreach (one, names) {
     const char *name = *one;
@@ -694,7 +692,7 @@ static void
 hold_back_rename (struct cluster *cluster, const char *name)
 {
   CLEANUP_FREE char *path = conf_path (name);
-  CLEANUP_FREE char *text = path != NULL ? conf_files_text_typed (path) : NULL;
+  CLEANUP_FREE char *text = path != NULL ? conf_files_text (path) : NULL;
 
   if (text == NULL)
     return;
@@ -761,9 +759,9 @@ follow_record (struct cluster *cluster)
   if (!schema_equal (AS (cluster_record, &stored),
                      AS (cluster_record, record)) &&
       (!volume_text_follow (cluster, &stored) ||
-       !files_save_typed (CLUSTER_COPY, AS (cluster_record, record)))) {
+       !files_save (CLUSTER_COPY, AS (cluster_record, record)))) {
     vector_foreach (entry, cluster->record.volumes) {
-      free (complain_take_typed ());
+      free (complain_take ());
       complain_advise (ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }),
                        "%s cannot be saved.", CLUSTER_COPY);
       sync_note_error (cluster, entry->key);
@@ -782,7 +780,7 @@ follow_record (struct cluster *cluster)
 
     if (cluster_skips (cluster, key))
       continue;
-    free (complain_take_typed ());
+    free (complain_take ());
     if (!has_error (cluster, key) && !follow_volume (cluster, key))
       sync_note_error (cluster, key);
     if (cluster->reads != reads)
@@ -817,17 +815,17 @@ delete_snapshots (const char *name,
                   bool (*complete) (const struct node_state *))
 {
   AUTO (snapshot_list, list) = {};
-  bool done = ask_volume_typed (name, REQUEST ("snapshots"),
-                                AS (snapshot_list, &list));
+  bool done = ask_volume (name, REQUEST ("snapshots"),
+                          AS (snapshot_list, &list));
 
   vector_foreach (one, list.items)
     if (strncmp (one->name, MOVE_SNAPSHOT, strlen (MOVE_SNAPSHOT)) == 0)
-      done &= ask_volume_typed (name, snapshot_request ("delete", one->id),
-                                NO_STRUCT);
+      done &= ask_volume (name, snapshot_request ("delete", one->id),
+                          NO_STRUCT);
   if (!done)
     return false;
   /* The list has the peer's snapshots only while the peer is connected. */
-  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
+  AUTO (node_status, status) = volume_ask_status (name, NULL);
 
   return complete (&status.state);
 }
@@ -879,10 +877,10 @@ complete_volumes (struct cluster *cluster)
       continue;
     uint64_t now_ms = clock_ms ();
     AUTO (node_status,
-          status) = AWAIT_typed (.volume = name, .is_over = complete,
-                                 .limit_ms = entry->has_id || now_ms > until_ms
-                                   ? 0
-                                   : until_ms - now_ms);
+          status) = AWAIT (.volume = name, .is_over = complete,
+                           .limit_ms = entry->has_id || now_ms > until_ms
+                             ? 0
+                             : until_ms - now_ms);
     struct node_state node = status.state;
     struct completion seen = { .serial = entry->serial };
 

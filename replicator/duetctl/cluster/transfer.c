@@ -201,8 +201,8 @@ send_line (const struct transfer *transfer,
 static void
 show_progress (const struct transfer *transfer, uint64_t now_ms)
 {
-  AUTO (strings, paths) = files_glob_typed (
-    files_text ("%s" SNAPSHOTS "*", transfer->file));
+  AUTO (strings,
+        paths) = files_glob (files_text ("%s" SNAPSHOTS "*", transfer->file));
   uint64_t total = 0;
   struct stat file;
   char left[SIZE_TEXT];
@@ -401,8 +401,8 @@ reliable_time (const struct stat *file, uint64_t began)
 static bool
 send_snapshots (struct transfer *transfer, uint64_t began, bool is_last)
 {
-  AUTO (strings, paths) = files_glob_typed (
-    files_text ("%s" SNAPSHOTS "*", transfer->file));
+  AUTO (strings,
+        paths) = files_glob (files_text ("%s" SNAPSHOTS "*", transfer->file));
   AUTO (counts, before) = transfer->sent;
   struct stat file;
 

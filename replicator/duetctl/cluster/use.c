@@ -40,14 +40,14 @@ catch_up (void)
 static struct node_status
 read_status (const char *name, bool doubts_peer)
 {
-  struct node_status status = find_node_status_typed (name);
+  struct node_status status = find_node_status (name);
 
   if (!doubts_peer || !status.state.is_in_sync)
     return status;
   node_status_clear (&status);
   CLEANUP_FREE char *path = find_node_current (name, (char[CONF_VOLUME]){ "" });
 
-  return path != NULL ? present_status_typed (path, &(int){ 0 })
+  return path != NULL ? present_status (path, &(int){ 0 })
                       : node_status_none ();
 }
 

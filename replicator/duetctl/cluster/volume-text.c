@@ -109,7 +109,7 @@ follow_volume (const struct cluster *cluster,
   if (before == NULL || after == NULL || strcmp (before, after) == 0 ||
       keeps_copy)
     return true;
-  CLEANUP_FREE char *own = conf_files_text_typed (conf->path);
+  CLEANUP_FREE char *own = conf_files_text (conf->path);
   CLEANUP_FREE char *merged = own != NULL
     ? volume_text_merge (conf->path, own, before, after)
     : NULL;

@@ -203,9 +203,9 @@ rename_in_cluster (struct cluster *cluster, struct work *work,
   /* The reports were sent while the nodes restarted. */
   if (was_in_sync) {
     AUTO (node_status,
-          last) = AWAIT_typed (.volume = request->new_name,
-                               .is_on_any_host = true, .is_over = await_in_sync,
-                               .limit_ms = SERVE_MS / 6, .obeys_timeout = true);
+          last) = AWAIT (.volume = request->new_name, .is_on_any_host = true,
+                         .is_over = await_in_sync, .limit_ms = SERVE_MS / 6,
+                         .obeys_timeout = true);
 
     calls_sync_all (cluster, work->key);
   }
@@ -449,13 +449,12 @@ start_volume (struct cluster *cluster, const struct work *work)
 
   if (!calls_sync_all (cluster, work->key))
     return false;
-  AUTO (node_status, status) = AWAIT_typed (.volume = request->name,
-                                            .is_on_any_host = true,
-                                            .is_over = await_usable,
-                                            .limit_ms = request->timeout_ms != 0
-                                              ? AWAIT_NO_LIMIT
-                                              : SERVE_MS,
-                                            .obeys_timeout = true);
+  AUTO (node_status,
+        status) = AWAIT (.volume = request->name, .is_on_any_host = true,
+                         .is_over = await_usable,
+                         .limit_ms = request->timeout_ms != 0 ? AWAIT_NO_LIMIT
+                                                              : SERVE_MS,
+                         .obeys_timeout = true);
   struct node_state node = status.state;
 
   if (!await_usable (&node))

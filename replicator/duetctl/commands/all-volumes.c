@@ -36,7 +36,7 @@ static struct node_status
 need_node (const struct target *target, int *status)
 {
   if (target->socket != NULL)
-    return ask_for_status_typed (target->socket, status);
+    return ask_for_status (target->socket, status);
   *status = skip (target, "this host has no node of it");
   return node_status_none ();
 }
@@ -104,7 +104,7 @@ take_one (const struct target *target)
   if (!take_is_exclusive (conf, &node))
     return skip (target, "it does not have clients=one");
   if (needs_no_take (conf, &node))
-    present_confirm_typed (socket, &node, &status);
+    present_confirm (socket, &node, &status);
   if (status != EXIT_OK)
     return status;
   if (needs_no_take (conf, &node))
@@ -146,12 +146,12 @@ switch_to (const struct target *target, const char *to,
            const struct node_status *node)
 {
   AUTO (node_done, done) = {};
-  struct node_result result = switchover_ask_typed (
+  struct node_result result = switchover_ask (
     target->socket, to, is_given (target->line, OPTION_END_PLAIN), &done);
 
   if (result.reason == REASON_NO_PRIMARY)
     return skip (target, "no node is primary yet");
-  int status = ask_check_answer_typed (result);
+  int status = ask_check_answer (result);
 
   if (status == EXIT_OK && serves_already (node, to))
     return skip_server (target, to);
@@ -173,7 +173,7 @@ switch_one (const struct target *target)
   /* With the default of a single volume, "other", this host would become
    * primary for the volumes that the other host serves.
    */
-  to = switchover_target_typed (to != NULL ? to : "peer", &node);
+  to = switchover_target (to != NULL ? to : "peer", &node);
   if (to == NULL)
     return EXIT_USAGE;
   /* Nodes in sync always get the command, because their roles may be about to
@@ -181,7 +181,7 @@ switch_one (const struct target *target)
    */
   if (!serves_already (&node, to) || node.state.is_in_sync)
     return switch_to (target, to, &node);
-  present_confirm_typed (target->socket, &node, &status);
+  present_confirm (target->socket, &node, &status);
   if (!node.exists)
     return status;
   return serves_already (&node, to) ? skip_server (target, to)
@@ -215,8 +215,8 @@ discard_refusal (const struct node_status *status)
 static int
 show_one (const struct target *target)
 {
-  AUTO (node_status, node) = volume_ask_status_typed (target->volume->name,
-                                                      target->volume->conf);
+  AUTO (node_status, node) = volume_ask_status (target->volume->name,
+                                                target->volume->conf);
   uint64_t since = node.diverged.since_s;
   char when[SIZE_TEXT];
 
@@ -245,7 +245,7 @@ discard_one (const struct target *target)
     why = "its state has changed meanwhile.  Run the command again";
   if (why != NULL)
     return fail_with (EXIT_REFUSED, "not discarded: %s.", why);
-  status = ask_to_typed (target->socket, REQUEST ("discard"));
+  status = ask_to (target->socket, REQUEST ("discard"));
   if (status == EXIT_OK)
     printf ("%s: discarded, with at most %s of writes; the peer resyncs it\n",
             name, SIZE_OF (node.diverged.dirty_bytes));
@@ -349,7 +349,7 @@ verify_one (const struct target *target)
     return skip (target, "this host has no node of it");
   if (host_check_is_disabled (target->volume))
     return skip (target, "its node is disabled");
-  node = ask_for_status_typed (target->socket, &status);
+  node = ask_for_status (target->socket, &status);
   if (!node.exists)
     return status;
   why = verify_skip_reason (target, &node);

@@ -88,7 +88,7 @@ keep_attached (const char *volume, int index)
 
   complain_collect (true);
   has_driver = nbd_device_open_driver (&driver);
-  cause = complain_take_typed ();
+  cause = complain_take ();
   complain_collect (false);
   if (has_driver) {
     prepare_process ();
@@ -102,7 +102,7 @@ keep_attached (const char *volume, int index)
 
   complain ("%s: %s", volume, failure.cause);
   if (geteuid () == 0)
-    files_save_typed (CAUSE_FILE (volume), AS (attach_failure, &failure));
+    files_save (CAUSE_FILE (volume), AS (attach_failure, &failure));
   return EXIT_REFUSED;
 }
 
@@ -128,7 +128,7 @@ report_failure (const char *volume)
 {
   AUTO (attach_failure, failure) = {};
 
-  if (files_load_typed (CAUSE_FILE (volume), AS (attach_failure, &failure)))
+  if (files_load (CAUSE_FILE (volume), AS (attach_failure, &failure)))
     complain ("%s is not attached: %s", volume, failure.cause);
   else
     complain ("%s is not attached: journalctl -u duet-attach@%s shows why.",
@@ -243,8 +243,7 @@ run_attach (const struct command_line *line)
                       volume, found);
   /* If the proxy fails now, the unit waits for it. */
   units_start_proxy (volume);
-  if (!save_device (volume, index) ||
-      !files_save_typed (CAUSE_FILE (volume), NO_STRUCT) ||
+  if (!save_device (volume, index) || !files_delete (CAUSE_FILE (volume)) ||
       !start_unit (volume))
     return EXIT_REFUSED;
   found = await_device (volume, name);

@@ -111,8 +111,7 @@ static void
 end_host (struct report *report, const char *host, struct run_capture call)
 {
   waiting_set_step ("collecting the facts of %s", host);
-  CLEANUP_FREE char *output = call.child > 0 ? remote_script_end_typed (call)
-                                             : NULL;
+  CLEANUP_FREE char *output = call.child > 0 ? remote_script_end (call) : NULL;
 
   if (output != NULL)
     add_parts (report, host, output);
@@ -180,7 +179,7 @@ show_result (const struct command_line *line, const struct report *report)
 {
   CLEANUP_FREE char *text = describe (report);
 
-  if (commands_needs_text_typed (line, true, AS (report, report)))
+  if (commands_needs_text (line, true, AS (report, report)))
     printf ("Wrote %s.  It contains:\n%s", report->archive, text);
 }
 

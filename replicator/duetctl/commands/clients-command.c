@@ -20,7 +20,7 @@ run_clients (const struct command_line *line)
   if (is_given (line, OPTION_JSON)) {
     AUTO (clients, hosts) = clients_find (&query);
 
-    terminal_show_json_typed (AS (clients, &hosts));
+    terminal_show_json (AS (clients, &hosts));
   }
   else
     clients_show (&query);

@@ -333,7 +333,7 @@ run_dump_meta (const struct command_line *line)
 
   if (!read_meta (&dump) || (!json && complain_data_file (path, dump.reason)))
     return EXIT_REFUSED;
-  if (commands_needs_text_typed (line, true, AS (meta_dump, &dump)))
+  if (commands_needs_text (line, true, AS (meta_dump, &dump)))
     show_meta (&dump);
   if (dump.reason != META_OK)
     complain_unusable (path, dump.reason);

@@ -118,7 +118,7 @@ run_events (const struct command_line *line)
     if (is_given (line, OPTION_ONCE) || ferror (stdout) || is_pipe_closed ())
       return EXIT_OK;
     run_sleep_ms (POLL_MS);
-    ask_quietly_typed (path, REQUEST ("events", .after = seen.number),
-                       AS (node_events, &events));
+    ask_quietly (path, REQUEST ("events", .after = seen.number),
+                 AS (node_events, &events));
   }
 }

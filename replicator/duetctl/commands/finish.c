@@ -65,7 +65,7 @@ run_finish (const struct command_line *line)
     if (line->volume != NULL)
       lists_add_text (&names, "%s", line->volume);
     else
-      names = task_list_typed (kind);
+      names = task_list (kind);
     vector_foreach (name, names) {
       int one = finish_task (kind, *name);
 

@@ -151,7 +151,7 @@ run_health (const struct command_line *line)
   }
   all_hosts_judge (&overview, &volumes);
   if (is_given (line, OPTION_JSON))
-    terminal_show_json_typed (AS (overview, &overview));
+    terminal_show_json (AS (overview, &overview));
   else
     show_verdict (&overview.world, &overview.verdict);
   has_verdict = true;
@@ -164,7 +164,7 @@ commands_guard_health (int (*run) (int argc, char **argv), int argc,
 {
   complain_collect (true);
   int status = run (argc, argv);
-  CLEANUP_FREE char *why = complain_take_typed ();
+  CLEANUP_FREE char *why = complain_take ();
 
   complain_collect (false);
   if (why[0] != '\0')

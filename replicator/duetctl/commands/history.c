@@ -159,8 +159,7 @@ ask_other_hosts (const struct volume_conf *pair, const char *via,
   volume_foreach_other (node, pair) {
     AUTO (history_message, answer) = {};
 
-    remote_send_end_typed (calls[node - pair->nodes],
-                           AS (history_message, &answer));
+    remote_send_end (calls[node - pair->nodes], AS (history_message, &answer));
     vector_foreach (event, answer.events)
       history_add (events, *event);
     if (!answer.has_events)
@@ -233,7 +232,7 @@ run_history (const struct command_line *line)
       vector_add (&chosen, *event);
   each.events = history_merge (chosen);
   if (is_given (line, OPTION_JSON)) {
-    terminal_show_json_typed (AS (history_message, &each));
+    terminal_show_json (AS (history_message, &each));
     return EXIT_OK;
   }
   AUTO (history_events, lines) = history_tell (each.events);

@@ -30,7 +30,7 @@ add_destination (struct setup *setup, const char *destination)
 {
   struct remote_target target = { .via = setup->via,
                                   .destination = destination };
-  CLEANUP_FREE char *output = remote_script_typed (
+  CLEANUP_FREE char *output = remote_script (
     &target, "echo $HOSTNAME $(cat /etc/duet/host.id 2> /dev/null)",
     WORDS (NULL), LOGIN_MS);
   char name[CONF_HOST] = "";
@@ -58,7 +58,7 @@ read_pair (struct addition *addition)
 {
   struct setup *setup = &addition->setup;
   CLEANUP_FREE char *text = addition->edited != NULL
-    ? conf_files_text_typed (addition->edited)
+    ? conf_files_text (addition->edited)
     : NULL;
 
   if (addition->edited != NULL && text == NULL)
@@ -426,8 +426,7 @@ static bool
 changes_addresses (const char *file)
 {
   char error[CONF_ERROR];
-  CLEANUP_FREE char *text = cluster_exists () ? conf_files_text_typed (file)
-                                              : NULL;
+  CLEANUP_FREE char *text = cluster_exists () ? conf_files_text (file) : NULL;
   CLEANUP_CONF struct volume_conf *pair = text != NULL
     ? conf_parse (PAIR_NAME ".conf", text, strlen (text), error)
     : NULL;

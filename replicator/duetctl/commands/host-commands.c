@@ -69,7 +69,7 @@ run_once (bool *has_new_files)
   complain_collect (true);
   bool is_synced = cluster_connect (&cluster, conf_files_read_pair (), NULL) &&
     sync_host (&cluster);
-  CLEANUP_FREE char *why = complain_take_advised_typed (&advice);
+  CLEANUP_FREE char *why = complain_take_advised (&advice);
 
   complain_collect (false);
   if (!is_synced) {
@@ -121,7 +121,7 @@ run_scheduled (void)
 static bool
 reply (struct schema_ref answer)
 {
-  terminal_show_json_typed (answer);
+  terminal_show_json (answer);
   return true;
 }
 
@@ -131,7 +131,7 @@ static bool
 join (struct cluster_hosts logins)
 {
   if (logins.count > 0 &&
-      !files_save_typed (CLUSTER_LOGINS, AS (cluster_hosts, &logins)))
+      !files_save (CLUSTER_LOGINS, AS (cluster_hosts, &logins)))
     return false;
   return units_set_enabled (WORDS ("--now", "duet-cluster.timer"), true);
 }
@@ -205,7 +205,7 @@ answer (const struct request *request)
   struct request_advance advance = {};
 
   if (strcmp (step, "notice") == 0) {
-    notice_receive_typed (&(struct notice_request){
+    notice_receive (&(struct notice_request){
       step, request->state, request->kind, request->volume, request->host });
     return reply_empty ();
   }
@@ -305,7 +305,7 @@ run_host (const struct command_line *line)
     host->knows_member = true;
     host->is_member = etcd_hosts_is_member (&cluster, host->id);
   }
-  if (!commands_needs_text_typed (line, true, AS (view_hosts, &list)))
+  if (!commands_needs_text (line, true, AS (view_hosts, &list)))
     return EXIT_OK;
   AUTO (table, table) = table_new ("HOST,STATE,COPIES,ETCD");
 

@@ -163,9 +163,9 @@ check_host (struct removal *removal, const char *name)
     return true;
   /* A reinstalled machine does not answer as this host. */
   AUTO (strings, used) = {};
-  bool answers = remote_ask_quietly_typed (
-    volume_via (removal->pair), node, WORDS ("host", "--second", "--unused"),
-    AS (strings, &used));
+  bool answers = remote_ask_quietly (volume_via (removal->pair), node,
+                                     WORDS ("host", "--second", "--unused"),
+                                     AS (strings, &used));
 
   /* If an interrupted removal has retired it, it can no longer send a copy. */
   bool runs = answers && record_find_name (name) != NULL;

@@ -14,115 +14,136 @@
 
 /* -------------------------------------------------------------------- hosts */
 
-/* Takes the sizes of the host NAME from SPACE, which may be NULL. */
-static json_t *
-host_json (const char *name, const json_t *space)
+/* Asks PEER for its default pool.  The sizes are unknown if it is not reached. */
+static struct pool_facts
+ask_peer (const char *peer_via, const struct conf_node *peer)
 {
-  return json_pack ("{s:s, s:O?, s:O?}", "host", name, "free_bytes",
-                    json_object_get (space, "free_bytes"), "total_bytes",
-                    json_object_get (space, "total_bytes"));
+  AUTO (pool_hosts, hosts) = {};
+  struct pool_facts pool = {};
+
+  if (peer_via != NULL)
+    remote_ask (peer_via, peer, WORDS ("list", "--hosts", "--json"),
+                AS (pool_hosts, &hosts));
+  if (hosts.count > 0)
+    pool_facts_set (&pool, &hosts.at[0]);
+  lists_set_text (&pool.host, peer->name);
+  return pool;
 }
 
-/* Asks PEER for its disk space.  The sizes are null if it cannot be reached. */
-static json_t *
-other_host (const char *peer_via, const struct conf_node *peer)
+/* Returns the default pool of each host, this one first. */
+static struct pool_hosts
+measure_hosts (const char *peer_via)
 {
-  const char *words[] = { "list", "--hosts", "--json", NULL };
-  json_auto_t *list = peer_via != NULL ? remote_ask (peer_via, peer, words)
-                                       : NULL;
-
-  return host_json (peer->name, json_array_get (list, 0));
-}
-
-/* Returns an array with an object for each host, this host first.  Each object
- * has the keys "host", "free_bytes" and "total_bytes".
- */
-static json_t *
-list_hosts_json (const char *peer_via)
-{
-  char host[CONF_HOST];
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   const struct conf_node *peer = volume_other_node (pair);
-  json_auto_t *space = NULL;
-  int me = pair != NULL ? conf_this_node (pair, host) : -1;
+  int me = pair != NULL ? conf_this_node (pair, (char[CONF_HOST]){ "" }) : -1;
+  struct pool_hosts hosts = {};
 
   if (me == -1)
-    return json_array ();
+    return hosts;
   thin_status_renew ();
-  if (conf_is_cluster (pair)) {
-    AUTO (pool_hosts, hosts) = report_pool (pair, POOL_DEFAULT);
-
-    return schema_render (AS (pool_hosts, &hosts));
-  }
-  space = pool_measure (NULL, POOL_DEFAULT, pair->nodes[me].name);
-  return json_pack ("[o, o*]", host_json (pair->nodes[me].name, space),
-                    peer != NULL ? other_host (peer_via, peer) : NULL);
+  if (conf_is_cluster (pair))
+    return report_pool (pair, POOL_DEFAULT);
+  vector_add (&hosts, pool_measure (NULL, POOL_DEFAULT, pair->nodes[me].name));
+  if (peer != NULL)
+    vector_add (&hosts, ask_peer (peer_via, peer));
+  return hosts;
 }
 
 int
 list_hosts (const char *peer_via, bool json)
 {
-  json_auto_t *hosts = list_hosts_json (peer_via);
-  int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
+  AUTO (pool_hosts, hosts) = measure_hosts (peer_via);
   AUTO (table, table) = table_new ("HOST,FREE,TOTAL");
 
-  list_foreach (host, hosts)
+  vector_foreach (host, hosts)
     table_add_row (&table,
-                   WORDS (format_get_text (host, "host"),
-                          SIZE_IF_KNOWN (host, "free_bytes"),
-                          SIZE_IF_KNOWN (host, "total_bytes")));
+                   WORDS (host->host,
+                          host->has_free ? SIZE_OF (host->free_bytes) : "-",
+                          host->has_total ? SIZE_OF (host->total_bytes) : "-"));
   if (json)
-    terminal_show_json (hosts);
-  else if (status == EXIT_OK)
+    terminal_show_json (AS (pool_hosts, &hosts));
+  else if (hosts.count > 0)
     table_print (stdout, table, "lrr", 0);
-  return status;
+  return hosts.count > 0 ? EXIT_OK : EXIT_REFUSED;
 }
 
 /* ------------------------------------------------------------------ volumes */
 
-static void
-add_spares (json_t *list)
+struct superseded {
+  const char *host, *file, *reason;
+  uint64_t bytes, written_s;
+  bool waits;
+};
+
+VECTOR (superseded_list, struct superseded);
+
+/* It borrows all texts.  With the hosts, each entry is self-contained. */
+struct listed {
+  struct volume_row row;
+  struct superseded_list superseded;
+  struct strings warnings;
+  struct pool_hosts hosts;
+};
+
+VECTOR (listing, struct listed);
+
+#define SELF superseded
+static SCHEMA_STRUCT (superseded, OBJECT, FIELD (host, "host"),
+                      FIELD (file, "file"),
+                      FIELD (bytes, "bytes", .always = true),
+                      FIELD (written_s, "written", .always = true),
+                      FIELD (waits, "waits", .always = true),
+                      FIELD (reason, "reason", .always = true));
+#undef SELF
+static SCHEMA_VECTOR (superseded_list, LIST, superseded);
+#define SELF listed
+static SCHEMA_STRUCT (listed, OBJECT, FIELD_INLINE (volume_row, row),
+                      FIELD_OF (superseded_list, superseded, "superseded"),
+                      FIELD_OF (strings, warnings, "warnings", .always = true),
+                      FIELD_OF (pool_hosts, hosts, "hosts", .always = true));
+#undef SELF
+static SCHEMA_VECTOR (listing, LIST, listed);
+
+static struct listed
+describe (const struct volume_row *row, const struct volume *volume,
+          struct reported_spares spares)
 {
-  AUTO (reported_spares, spares) = report_saved_spares ();
+  struct listed listed = { .row = *row };
 
-  vector_foreach (spare, spares) {
-    json_t *volume = listed_find_volume (list, spare->name);
-
-    if (volume != NULL && spare->key[0] != '\0')
-      json_array_append_new (
-        child_at (volume, "superseded", json_array ()),
-        json_pack ("{s:s, s:s, s:o, s:o, s:b, s:s}", "host", spare->host,
-                   "file", spare->file, "bytes", number_json (spare->bytes),
-                   "written", number_json (spare->written_s), "waits",
-                   spare->waits, "reason", spare->reason));
-  }
+  vector_foreach (spare, spares)
+    if (strcmp (spare->name, row->name) == 0 && spare->key[0] != '\0')
+      vector_add (&listed.superseded,
+                  (struct superseded){ spare->host, spare->file, spare->reason,
+                                       spare->bytes, spare->written_s,
+                                       spare->waits });
+  findings_foreach (one, &row->facts.findings)
+    if (!list_is_in_row (row, one->text))
+      vector_add (&listed.warnings, one->text);
+  if (list_is_exposed (volume))
+    vector_add (&listed.warnings, LIST_EXPOSURE_WARNING);
+  return listed;
 }
 
-/* Each object also gets the disk space of both hosts, so that it is
- * self-contained.
- */
 void
 list_show_json (const struct volume_rows *rows, const struct volumes *volumes,
                 const char *peer_via)
 {
-  json_auto_t *list = rows_json (rows);
-
-  add_spares (list);
+  AUTO (reported_spares, spares) = report_saved_spares ();
   /* pair.conf is optional. */
-  json_auto_t *hosts = is_volume (PAIR_NAME) ? list_hosts_json (peer_via)
-                                             : json_array ();
+  AUTO (pool_hosts, hosts) = is_volume (PAIR_NAME) ? measure_hosts (peer_via)
+                                                   : (struct pool_hosts){};
+  CLEANUP_VECTOR struct listing listing = {};
 
-  list_foreach (volume, list) {
-    json_t *warnings = child_at (volume, "warnings", json_array ());
-
-    findings_foreach (one, &rows->at[volume_i].facts.findings)
-      if (!list_is_in_row (&rows->at[volume_i], one->text))
-        json_array_append_new (warnings, text_json (one->text));
-    if (list_is_exposed (&volumes->list[volume_i]))
-      json_array_append_new (warnings, json_string (LIST_EXPOSURE_WARNING));
-    json_object_set (volume, "hosts", hosts);
+  for (size_t i = 0; i < rows->count; i++) {
+    vector_add (&listing, describe (&rows->at[i], &volumes->list[i], spares));
+    listing.at[i].hosts = hosts;
   }
-  terminal_show_json (list);
+  terminal_show_json (AS (listing, &listing));
+  vector_foreach (listed, listing) {
+    vector_free (&listed->superseded);
+    vector_free (&listed->warnings);
+  }
 }
 
 int
@@ -132,6 +153,6 @@ list_copies (const struct command_line *line)
 
   if (!facts_list_copies (&copies) || !is_given (line, OPTION_JSON))
     return EXIT_REFUSED;
-  terminal_show_json_typed (AS (facts_copies, &copies));
+  terminal_show_json (AS (facts_copies, &copies));
   return EXIT_OK;
 }

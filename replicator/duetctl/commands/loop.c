@@ -82,7 +82,7 @@ has_device (struct mapping *mapping)
     return false;
 
   /* A partition has the same file, and comes after its device. */
-  AUTO (strings, devices) = files_glob_typed ("/dev/loop[0-9]*");
+  AUTO (strings, devices) = files_glob ("/dev/loop[0-9]*");
   vector_foreach (device, devices) {
     snprintf (mapping->device, TEXT, "%s", *device);
 
@@ -218,8 +218,7 @@ detach (struct mapping *mapping)
 static bool
 detach_unmounted_snapshots (const struct mapping *volume)
 {
-  AUTO (strings,
-        folders) = files_glob_typed (files_text ("%s@*", volume->folder));
+  AUTO (strings, folders) = files_glob (files_text ("%s@*", volume->folder));
   struct mapping mapping;
   bool done = true;
 

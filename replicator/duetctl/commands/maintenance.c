@@ -47,9 +47,9 @@ is_served_elsewhere (const struct service *service, const struct volume *volume)
   AUTO (node_status, status) = {};
 
   return peer != NULL && reach_has_ssh (peer) &&
-    remote_ask_quietly_typed (volume_via (service->cluster.pair), peer,
-                              WORDS ("status", "--json", volume->name),
-                              AS (node_status, &status)) &&
+    remote_ask_quietly (volume_via (service->cluster.pair), peer,
+                        WORDS ("status", "--json", volume->name),
+                        AS (node_status, &status)) &&
     status.state.state == STATE_SOLO;
 }
 
@@ -59,7 +59,7 @@ has_own_snapshots (const char *control, const struct node_state *node)
 {
   if (!node->is_connected || node->single_snapshots == 0)
     return false;
-  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly_typed (control);
+  AUTO (snapshot_list, snapshots) = ask_snapshots_quietly (control);
 
   return !snapshots.exists ||
     move_check_missing (snapshots.items, false) != NULL;
@@ -76,11 +76,10 @@ check_volume (const struct service *service, const struct volume *volume)
     return fail_with (
       true, "warning: %s has no peer, and stops with this host.", volume->name);
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
-  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
-                                                        volume->conf);
+  AUTO (node_status, status) = volume_ask_status (volume->name, volume->conf);
 
   if (status.exists)
-    present_confirm_typed (control, &status, &(int){ 0 });
+    present_confirm (control, &status, &(int){ 0 });
   struct node_state node = status.state;
   struct gate_question question = gate_facts_of_node (GATE_MAINTENANCE, &node);
 
@@ -126,8 +125,7 @@ has_role (const struct volume *volume)
 {
   if (!has_copy_here (volume) || volume->conf->node_count == 1)
     return false;
-  AUTO (node_status, node) = volume_ask_status_typed (volume->name,
-                                                      volume->conf);
+  AUTO (node_status, node) = volume_ask_status (volume->name, volume->conf);
 
   return node.state.is_in_charge;
 }
@@ -140,8 +138,8 @@ move_primary (const struct volume *volume, bool end_plain)
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
 
   complain_about (volume->name);
-  int status = ask_check_answer_typed (
-    switchover_ask_typed (control, "peer", end_plain, NULL));
+  int status = ask_check_answer (
+    switchover_ask (control, "peer", end_plain, NULL));
   complain_about (NULL);
   if (status == EXIT_OK)
     printf ("%s: %s serves it now\n", volume->name,

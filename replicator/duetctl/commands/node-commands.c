@@ -41,9 +41,9 @@ int
 run_status (const struct command_line *line)
 {
   int status;
-  AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
+  AUTO (node_status, node) = ask_for_status (line->socket, &status);
 
-  if (!commands_needs_text_typed (line, node.exists, AS (node_status, &node)))
+  if (!commands_needs_text (line, node.exists, AS (node_status, &node)))
     return status;
   if (is_given (line, OPTION_WATCH))
     return status_watch (line->socket, line->times);
@@ -57,17 +57,17 @@ run_switchover (const struct command_line *line)
   const char *to = line->options[OPTION_TO];
   char took[SIZE_TEXT];
   int status;
-  AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
+  AUTO (node_status, node) = ask_for_status (line->socket, &status);
   AUTO (node_done, done) = {};
 
   if (!node.exists)
     return status;
-  to = switchover_target_typed (to != NULL ? to : "other", &node);
+  to = switchover_target (to != NULL ? to : "other", &node);
   if (to == NULL)
     return EXIT_USAGE;
-  status = ask_check_answer_typed (switchover_ask_typed (
+  status = ask_check_answer (switchover_ask (
     line->socket, to, is_given (line, OPTION_END_PLAIN), &done));
-  if (commands_needs_text_typed (line, done.exists, AS (node_done, &done))) {
+  if (commands_needs_text (line, done.exists, AS (node_done, &done))) {
     show_state (line, &done.status);
     printf ("; it took %s\n", format_duration (done.took_us, took));
   }
@@ -79,7 +79,7 @@ run_switchover (const struct command_line *line)
 static void
 show_answer (const struct command_line *line, const struct node_done *done)
 {
-  if (!commands_needs_text_typed (line, done->exists, AS (node_done, done)))
+  if (!commands_needs_text (line, done->exists, AS (node_done, done)))
     return;
   show_state (line, &done->status);
   printf (": %s\n", format_or_dash (done->status.reason_text));
@@ -133,8 +133,8 @@ run_promote (const struct command_line *line)
     return EXIT_USAGE;
   }
   AUTO (node_done, done) = {};
-  int status = ask_promote_typed (line->socket, is_given (line, OPTION_YES),
-                                  AS (node_done, &done));
+  int status = ask_promote (line->socket, is_given (line, OPTION_YES),
+                            AS (node_done, &done));
 
   show_answer (line, &done);
   return status;
@@ -160,7 +160,7 @@ int
 run_discard (const struct command_line *line)
 {
   int status;
-  AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
+  AUTO (node_status, node) = ask_for_status (line->socket, &status);
 
   if (!node.exists)
     return status;
@@ -217,7 +217,7 @@ run_resync (const struct command_line *line)
                       "known differences are sent automatically.\n"
                       "To compare all data and send what differs, use --full.");
   if (!is_given (line, OPTION_YES)) {
-    AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
+    AUTO (node_status, node) = ask_for_status (line->socket, &status);
 
     if (!node.exists)
       return status;
@@ -311,8 +311,8 @@ run_wait (const struct command_line *line)
     return refuse_state (line->words[0]);
   for (;;) {
     AUTO (node_status, status) = is_elsewhere (line)
-      ? find_node_status_typed (line->volume)
-      : ask_status_quietly_typed (line->socket);
+      ? find_node_status (line->volume)
+      : ask_status_quietly (line->socket);
     bool reached = fulfils (&status, line->words[0]) &&
       (!is_given (line, OPTION_SNAPSHOTS) || status.snapshots.single == 0);
 
@@ -329,7 +329,7 @@ run_wait (const struct command_line *line)
         report_timeout (&status, line->words[0]);
       return reached ? EXIT_OK : EXIT_TIMEOUT;
     }
-    progress_show_waiting_typed (&progress, &status);
+    progress_show_waiting (&progress, &status);
     run_sleep_ms (WAIT_POLL_MS);
   }
 }

@@ -17,13 +17,12 @@ act_on_node (const struct volume *volume, const char *mount,
              const struct pool_probe *probe)
 {
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
-  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
-                                                        volume->conf);
+  AUTO (node_status, status) = volume_ask_status (volume->name, volume->conf);
 
   switch (pool_choose_action (probe, status.state.is_in_sync)) {
   case POOL_LEAVE_NODE: break;
   case POOL_TEST_NODE:
-    ask_quietly_typed (control, REQUEST ("save"), NO_STRUCT);
+    ask_quietly (control, REQUEST ("save"), NO_STRUCT);
     break;
   case POOL_STOP_NODE:
     if (pool_copies_is_stored_in (mount, volume))
@@ -68,7 +67,7 @@ int
 run_pool_check (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  AUTO (strings, all) = pool_list_typed (pair);
+  AUTO (strings, all) = pool_list (pair);
   CLEANUP_VECTOR struct strings pools = {};
 
   (void) line;
@@ -86,7 +85,7 @@ run_pool_check (const struct command_line *line)
 
   if (probes == NULL)
     abort ();
-  bool is_stored = pool_health_check_typed (pair, pools, probes);
+  bool is_stored = pool_health_check (pair, pools, probes);
 
   vector_foreach (pool, pools)
     act_on_pool (pair, *pool, &probes[pool - pools.at]);

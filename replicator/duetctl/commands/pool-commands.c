@@ -18,22 +18,6 @@
 
 /* -------------------------------------------------------------------- list */
 
-/* An item of "duetctl pool list --json". */
-struct pool_row {
-  const char *name;
-  bool is_of_cluster;
-  struct pool_hosts hosts; /* this host is the first one */
-};
-
-VECTOR (pool_rows, struct pool_row);
-SCHEMA_DECLARE (pool_rows);
-#define SELF pool_row
-static SCHEMA_STRUCT (pool_row, OBJECT, FIELD (name, "pool"),
-                      FIELD (is_of_cluster, "cluster"),
-                      FIELD_OF (pool_hosts, hosts, "hosts", .always = true));
-#undef SELF
-SCHEMA_VECTOR (pool_rows, LIST, pool_row);
-
 /* Returns the state of POOL from LIST, which the other HOST has sent.  If LIST
  * lacks the pool, the values are unknown.
  */
@@ -65,7 +49,7 @@ describe (const struct volume_conf *pair, const char *pool,
   }
   vector_add (
     &row.hosts,
-    pool_measure_typed (pair, pool, me != -1 ? pair->nodes[me].name : host));
+    pool_measure (pair, pool, me != -1 ? pair->nodes[me].name : host));
   if (peer != NULL)
     vector_add (&row.hosts, find_state (peer_list, pool, peer->name));
   return row;
@@ -76,12 +60,12 @@ describe_all (const struct volume_conf *pair, const char *peer_via)
 {
   const struct conf_node *peer = volume_other_node (pair);
   AUTO (pool_rows, peer_list) = {};
-  AUTO (strings, pools) = pool_list_typed (pair);
+  AUTO (strings, pools) = pool_list (pair);
   struct pool_rows list = {};
 
   if (peer != NULL && peer_via != NULL)
-    remote_ask_typed (peer_via, peer, WORDS ("pool", "list", "--json"),
-                      AS (pool_rows, &peer_list));
+    remote_ask (peer_via, peer, WORDS ("pool", "list", "--json"),
+                AS (pool_rows, &peer_list));
   vector_foreach (pool, pools)
     vector_add (&list, describe (pair, *pool, peer_list));
   return list;
@@ -130,7 +114,7 @@ run_pool_list (const struct command_line *line)
   AUTO (pool_rows, list) = describe_all (pair, line->peer_via);
 
   if (is_given (line, OPTION_JSON))
-    terminal_show_json_typed (AS (pool_rows, &list));
+    terminal_show_json (AS (pool_rows, &list));
   else
     show_pools (list);
   return EXIT_OK;

@@ -102,8 +102,7 @@ cancel (struct work *work)
 static bool
 is_current (const struct work *work, const struct volume *volume)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
-                                                        volume->conf);
+  AUTO (node_status, status) = volume_ask_status (volume->name, volume->conf);
 
   return status.state.is_in_sync &&
     !pool_health_is_down (volume->conf, work->pool, NULL);
@@ -119,7 +118,7 @@ read_volume (struct work *work, const struct volume *volume)
   const struct conf_node *peer = volume_other_node (volume->conf);
   CLEANUP_FREE char *own = volume_control (name, volume->conf);
   CLEANUP_FREE char *keeper = find_node_on (name, volume->conf, peer);
-  AUTO (node_status, status) = volume_ask_status_typed (name, volume->conf);
+  AUTO (node_status, status) = volume_ask_status (name, volume->conf);
   struct comparison result = { .is_complete = false };
 
   printf ("%s: reading and repairing the copy that stays on %s\n", name,
@@ -298,7 +297,7 @@ replace (struct work *work)
   struct strings pools = { &work->pool, 1 };
   struct pool_probe probe;
 
-  if (!pool_health_check_typed (work->pair, pools, &probe))
+  if (!pool_health_check (work->pair, pools, &probe))
     return EXIT_REFUSED;
   AUTO (pool_copies, copies) = {};
 
@@ -331,7 +330,7 @@ run_pool_replace (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   struct work work = { .pair = pair, .pool = line->words[0] };
-  AUTO (strings, pools) = pool_list_typed (pair);
+  AUTO (strings, pools) = pool_list (pair);
 
   if (pair == NULL)
     return EXIT_REFUSED;
@@ -344,7 +343,7 @@ run_pool_replace (const struct command_line *line)
 
     if (!pool_copies_describe (pair, work.pool, &copies))
       return EXIT_REFUSED;
-    terminal_show_json_typed (AS (pool_copies, &copies));
+    terminal_show_json (AS (pool_copies, &copies));
     return EXIT_OK;
   }
   setlinebuf (stdout);

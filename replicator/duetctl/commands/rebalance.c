@@ -110,7 +110,7 @@ follow_queue (struct cluster *cluster, const struct command_line *line)
   }
   AUTO (queue_status, queue) = queue_view_describe (cluster);
 
-  if (commands_needs_text_typed (line, queue.exists, AS (queue_status, &queue)))
+  if (commands_needs_text (line, queue.exists, AS (queue_status, &queue)))
     show_queue (&queue);
   return judge_end (cluster, id);
 }
@@ -129,8 +129,7 @@ run_rebalance_status (const struct command_line *line)
     puts (is_given (line, OPTION_JSON) ? "null" : "No plan was queued so far.");
   else if (is_given (line, OPTION_WAIT))
     return follow_queue (&cluster, line);
-  else if (commands_needs_text_typed (line, queue.exists,
-                                      AS (queue_status, &queue)))
+  else if (commands_needs_text (line, queue.exists, AS (queue_status, &queue)))
     show_queue (&queue);
   return EXIT_OK;
 }
@@ -220,7 +219,7 @@ static bool
 read_selection (const struct cluster *cluster, const struct command_line *line,
                 struct selection *selection)
 {
-  AUTO (strings, pools) = pool_list_typed (cluster->pair);
+  AUTO (strings, pools) = pool_list (cluster->pair);
 
   *selection = (struct selection){ .pool = line->options[OPTION_POOL] };
   if (selection->pool != NULL && !lists_has_text (pools, selection->pool))
@@ -302,7 +301,7 @@ add_room (struct strings *row, const struct place_host *host, unsigned pool)
 static void
 show_room (const struct cluster *cluster, const struct place_view *before)
 {
-  AUTO (strings, pools) = pool_list_typed (cluster->pair);
+  AUTO (strings, pools) = pool_list (cluster->pair);
   AUTO (table, rows) = table_new ("HOST,POOL,FREE NOW,FREE AFTERWARDS");
 
   vector_foreach (name, pools)

@@ -110,9 +110,9 @@ static bool
 wait_available (const char *name, const struct volume_conf *conf)
 {
   CLEANUP_FREE char *control = volume_control (name, conf);
-  AUTO (node_status, status) = AWAIT_typed (.control = control,
-                                            .is_over = await_usable,
-                                            .limit_ms = TAKEOVER_MS);
+  AUTO (node_status, status) = AWAIT (.control = control,
+                                      .is_over = await_usable,
+                                      .limit_ms = TAKEOVER_MS);
   bool available = is_available (&status);
 
   if (available)
@@ -128,7 +128,7 @@ static bool
 recover_volume (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
+  AUTO (node_status, status) = volume_ask_status (name, conf);
   bool done = conf != NULL;
 
   /* The peer may have returned while the user read the question. */
@@ -145,7 +145,7 @@ static bool
 select_volume (const char *name, const struct volume_conf *conf,
                struct strings *blocked)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
+  AUTO (node_status, status) = volume_ask_status (name, conf);
   bool good = is_blocked (&status) || is_available (&status);
 
   if (is_blocked (&status))

@@ -15,7 +15,7 @@ wait_for_end (const char *path, int *status)
   for (;;) {
     run_sleep_ms (RESIZE_POLL_MS);
 
-    struct node_status node = ask_for_status_typed (path, status);
+    struct node_status node = ask_for_status (path, status);
     if (!node.state.is_resizing)
       return node;
     node_status_clear (&node);
@@ -49,7 +49,7 @@ run_resize (const struct command_line *line)
   if (values_size (size, &bytes) != NULL || bytes == 0)
     return fail_with (
       EXIT_USAGE, "resize %s: this is not a size, such as 512G or 1T.", size);
-  status = ask_to_typed (line->socket, REQUEST ("resize", .size = bytes));
+  status = ask_to (line->socket, REQUEST ("resize", .size = bytes));
   if (status != EXIT_OK)
     return status;
 
@@ -66,7 +66,7 @@ run_resize (const struct command_line *line)
   if (ended != NULL)
     complain ("the resize has failed: %s.", ended);
   if (is_given (line, OPTION_JSON))
-    terminal_show_json_typed (AS (node_resize, &node.resize));
+    terminal_show_json (AS (node_resize, &node.resize));
   else if (ended == NULL)
     show_next_steps (&node);
   return ended == NULL ? EXIT_OK : EXIT_REFUSED;

@@ -30,7 +30,7 @@ read_pair (struct setup *setup)
 
   conf_free (setup->pair);
   free (setup->text);
-  setup->text = conf_files_text_typed (setup->path);
+  setup->text = conf_files_text (setup->path);
   setup->pair = NULL;
   if (!files_exists (setup->path))
     return true;
@@ -351,8 +351,8 @@ trust (struct change *change, size_t machine)
 static int
 drop_old_witnesses (const struct setup *setup)
 {
-  AUTO (strings, paths) = files_glob_typed (
-    files_text ("%s/witness-*.pem", conf_folder ()));
+  AUTO (strings,
+        paths) = files_glob (files_text ("%s/witness-*.pem", conf_folder ()));
   CLEANUP_FREE char *known = NULL;
 
   vector_foreach (path, paths)

@@ -108,7 +108,7 @@ run_snapshots (const struct command_line *line)
   int status;
   AUTO (snapshot_list, all) = snapshot_list (line->socket, NULL, &status);
 
-  if (!commands_needs_text_typed (line, all.exists, AS (snapshot_list, &all)))
+  if (!commands_needs_text (line, all.exists, AS (snapshot_list, &all)))
     return status;
   if (all.items.count == 0)
     fprintf (stderr, "there are no snapshots\n");
@@ -125,8 +125,8 @@ run_changes (const struct command_line *line)
   AUTO (snapshot_changes, changes) = snapshot_ask_changes (
     line->socket, line->words[0], line->words[1], &status);
 
-  if (!commands_needs_text_typed (line, changes.exists,
-                                  AS (snapshot_changes, &changes)))
+  if (!commands_needs_text (line, changes.exists,
+                            AS (snapshot_changes, &changes)))
     return status;
   vector_foreach (range, changes.ranges)
     printf ("%" PRIu64 " %" PRIu64 "\n", range->offset, range->length);
@@ -150,8 +150,7 @@ run_snapshot_create (const struct command_line *line)
                       AS (snapshot_created, &done));
   size_t count = done.parts.count;
 
-  if (!commands_needs_text_typed (line, done.exists,
-                                  AS (snapshot_created, &done)))
+  if (!commands_needs_text (line, done.exists, AS (snapshot_created, &done)))
     return status;
   printf ("%s was created", name);
   if (volumes != NULL)
@@ -186,7 +185,7 @@ run_snapshot_delete (const struct command_line *line)
     complain ("--peer-via needs the name of the volume instead of -s.");
   if (status == EXIT_OK && !done.exists)
     return refuse_missing (name);
-  if (commands_needs_text_typed (line, done.exists, AS (snapshot_done, &done)))
+  if (commands_needs_text (line, done.exists, AS (snapshot_done, &done)))
     printf ("%s is %sd\n", name, what);
   return status;
 }
@@ -241,7 +240,7 @@ run_group_delete (const struct command_line *line)
   if (first == EXIT_OK && parts.count == 0)
     return refuse_missing (name);
   if (first == EXIT_OK && is_given (line, OPTION_JSON))
-    terminal_show_json_typed (
+    terminal_show_json (
       AS (deleted_group, (&(struct deleted_group){ name, parts })));
   return first;
 }
@@ -294,7 +293,7 @@ run_rollback_stop (const struct command_line *line)
   bool locks = line->volume != NULL && geteuid () == 0;
   CLEANUP_CLOSE int lock = locks ? task_lock (line->volume, false) : -1;
   int status = !locks || (lock != -1 && check_other_hosts (line->volume))
-    ? ask_to_typed (line->socket, snapshot_request ("rollback", ""))
+    ? ask_to (line->socket, snapshot_request ("rollback", ""))
     : EXIT_REFUSED;
 
   if (status != EXIT_OK)

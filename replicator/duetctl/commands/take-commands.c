@@ -85,7 +85,7 @@ refresh (const struct takeover_request *request, const char *list)
   char host[CONF_HOST];
   int me = pair != NULL ? conf_this_node (pair, host) : -1, status = EXIT_OK;
   AUTO (pairs, volumes) = {};
-  AUTO (strings, deleted) = task_list_typed (TASK_DELETE);
+  AUTO (strings, deleted) = task_list (TASK_DELETE);
   AUTO (strings, names) = list != NULL ? lists_split (list)
                                        : (struct strings){};
 
@@ -138,6 +138,6 @@ run_takeover (const struct command_line *line)
     &request, line->words[0],
     request.dry_run || is_given (line, OPTION_JSON) ? &result : NULL);
   if (result.exists)
-    terminal_show_json_typed (AS (takeover_result, &result));
+    terminal_show_json (AS (takeover_result, &result));
   return status;
 }

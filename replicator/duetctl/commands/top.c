@@ -57,7 +57,7 @@ measure (struct top *top)
   AUTO (saved_view, view) = {};
 
   if (has_arrivals (samples))
-    world_file_load_typed (WORLD_CLUSTER, AS (saved_view, &view));
+    world_file_load (WORLD_CLUSTER, AS (saved_view, &view));
   struct load load = load_combine (samples, view.jobs);
 
   add_guests (top, load.volumes);
@@ -141,7 +141,7 @@ run_top (const struct command_line *line)
     CLEANUP_LOAD struct load load = measure (&top);
 
     if (is_given (line, OPTION_JSON))
-      terminal_show_json_typed (AS (load, &load));
+      terminal_show_json (AS (load, &load));
     else
       load_show (&load, 0, 0);
   }

@@ -38,10 +38,9 @@ restart_unit (const char *volume, const char *note)
 static int
 wait_insync (const char *path, const char *volume)
 {
-  AUTO (node_status, node) = AWAIT_typed (.control = path,
-                                          .is_over = await_in_sync,
-                                          .limit_ms = START_MS,
-                                          .has_progress = await_resync_runs);
+  AUTO (node_status, node) = AWAIT (.control = path, .is_over = await_in_sync,
+                                    .limit_ms = START_MS,
+                                    .has_progress = await_resync_runs);
 
   if (!node.state.is_in_sync)
     return fail_with (EXIT_TIMEOUT, "%s: restarted, but not in sync: %s: %s.",
@@ -103,7 +102,7 @@ restart_member (const char *path, const char *volume,
   int status = EXIT_OK;
 
   if (node->state == STATE_PRIMARY)
-    status = ask_to_typed (path, REQUEST ("switchover", .to = "peer"));
+    status = ask_to (path, REQUEST ("switchover", .to = "peer"));
   if (status != EXIT_OK)
     return status;
   printf ("%s: the peer serves; restarting this node\n", volume);
@@ -125,7 +124,7 @@ upgrade_node (const char *path, const char *volume, bool always,
               struct restarts *restarts)
 {
   int status;
-  AUTO (node_status, node) = ask_for_status_typed (path, &status);
+  AUTO (node_status, node) = ask_for_status (path, &status);
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
 
   if (!node.exists)
@@ -159,9 +158,8 @@ upgrade_node (const char *path, const char *volume, bool always,
             volume);
   else
     status = EXIT_REFUSED;
-  AUTO (node_status, after) = status != EXIT_OK
-    ? ask_status_quietly_typed (path)
-    : node_status_none ();
+  AUTO (node_status, after) = status != EXIT_OK ? ask_status_quietly (path)
+                                                : node_status_none ();
   restarts->has_lost_node = status != EXIT_OK && !after.exists;
   return status;
 }

@@ -82,7 +82,7 @@ static int
 conclude (const struct command_line *line, const struct tally *tally,
           size_t count)
 {
-  if (commands_needs_text_typed (line, true, AS (tally, tally))) {
+  if (commands_needs_text (line, true, AS (tally, tally))) {
     printf ("%zu of %zu volumes have equal copies.\n", tally->equal.count,
             count);
     show_names (tally->different, "The copies differ");

@@ -115,7 +115,7 @@ static int
 begin (const struct command_line *line, const char *path)
 {
   int status;
-  AUTO (node_status, node) = ask_for_status_typed (path, &status);
+  AUTO (node_status, node) = ask_for_status (path, &status);
   bool accept = is_given (line, OPTION_ACCEPT);
   bool repair = is_given (line, OPTION_REPAIR);
 
@@ -133,7 +133,7 @@ begin (const struct command_line *line, const char *path)
       "upgrade%s.",
       accept ? "accept damaged blocks" : "verify one copy",
       accept ? "" : ", or wait until both nodes are in sync");
-  return ask_to_typed (path, request);
+  return ask_to (path, request);
 }
 
 /* Compares at the primary on PATH.  Sets *RESULT to the node's report, if
@@ -155,8 +155,8 @@ compare (const struct command_line *line, const char *path,
     node_status_clear (&node);
     run_sleep_ms (PROGRESS_MS);
     if (run_was_interrupted ()) /* only verify --all catches signals */
-      ask_quietly_typed (path, REQUEST ("verify", .stop = true), NO_STRUCT);
-    node = ask_progress_typed (path, &status);
+      ask_quietly (path, REQUEST ("verify", .stop = true), NO_STRUCT);
+    node = ask_progress (path, &status);
     if (!node.exists)
       return status;
     if (!node.verify.exists)
@@ -193,8 +193,7 @@ static SCHEMA_STRUCT (outcome, OBJECT, FIELD_INLINE (node_verify, verify),
 static void
 show_outcome (const struct command_line *line, struct outcome outcome)
 {
-  if (commands_needs_text_typed (line, outcome.verify.exists,
-                                 AS (outcome, &outcome)))
+  if (commands_needs_text (line, outcome.verify.exists, AS (outcome, &outcome)))
     show_result (&outcome.verify);
 }
 
@@ -222,7 +221,7 @@ create_snapshot (const char *path, char name[CONF_VOLUME])
 
   snprintf (name + length, CONF_VOLUME - length, ".%03ld",
             now.tv_nsec / 1000000);
-  int status = ask_to_typed (path, snapshot_request ("create", name));
+  int status = ask_to (path, snapshot_request ("create", name));
   AUTO (snapshot_list, found) = {};
 
   if (status == EXIT_OK)
@@ -231,7 +230,7 @@ create_snapshot (const char *path, char name[CONF_VOLUME])
       strcmp (found.items.at[0].peer_state, "kept") == 0)
     return EXIT_OK;
   if (found.exists)
-    ask_to_typed (path, snapshot_request ("delete", name));
+    ask_to (path, snapshot_request ("delete", name));
   return fail_with (status != EXIT_OK ? status : EXIT_REFUSED,
                     "nothing was repaired, because no snapshot can keep the "
                     "blocks that would be overwritten.  Check that the copies "
@@ -251,7 +250,7 @@ int
 verify_prepare_resync (const struct command_line *line)
 {
   const char *path = line->socket;
-  AUTO (node_status, node) = ask_status_quietly_typed (path);
+  AUTO (node_status, node) = ask_status_quietly (path);
   char snapshot[CONF_VOLUME];
 
   if (!node.state.is_in_sync || !node.state.is_in_charge)
@@ -292,7 +291,7 @@ repair_at_primary (const struct command_line *line, const char *path)
   bool is_needed = !result.exists || result.different_blocks > 0;
 
   if (!is_needed)
-    ask_to_typed (path, snapshot_request ("delete", snapshot));
+    ask_to (path, snapshot_request ("delete", snapshot));
   show_outcome (line, (struct outcome){ result, is_needed ? snapshot : NULL });
   if (is_needed)
     show_snapshot (line, snapshot);
@@ -304,7 +303,7 @@ static int
 repair_from (const struct command_line *line, const char *path)
 {
   int status;
-  AUTO (node_status, node) = ask_for_status_typed (path, &status);
+  AUTO (node_status, node) = ask_for_status (path, &status);
   struct node_state state = node.state;
 
   if (!node.exists)
@@ -316,11 +315,11 @@ repair_from (const struct command_line *line, const char *path)
         ? "a comparison runs.  Wait for its end, or run: duetctl verify --stop"
         : "the copies are not in sync.  Wait for that: duetctl wait insync");
   if (!state.is_in_charge &&
-      (status = switchover_here_typed (path, &state)) != EXIT_OK)
+      (status = switchover_here (path, &state)) != EXIT_OK)
     return status;
   status = repair_at_primary (line, path);
   if (state.peer_is_in_charge)
-    switchover_ask_typed (path, "peer", false, NULL);
+    switchover_ask (path, "peer", false, NULL);
   return status;
 }
 
@@ -348,7 +347,7 @@ run_verify_repair (const struct command_line *line)
 {
   const char *from = line->options[OPTION_FROM];
   int status;
-  AUTO (node_status, node) = ask_for_status_typed (line->socket, &status);
+  AUTO (node_status, node) = ask_for_status (line->socket, &status);
   const char *here = node.name;
   const char *there = node.peer.name;
 

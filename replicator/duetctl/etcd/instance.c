@@ -52,8 +52,7 @@ instance_read (const char *path, struct instance *instance)
     return false;
   snprintf (instance->id, INSTANCE_ID, "%.8s", name + sizeof INSTANCE_PREFIX);
   strcpy (instance->path, instance_path (instance->id));
-  text = strcmp (path, instance->path) == 0 ? conf_files_text_typed (path)
-                                            : NULL;
+  text = strcmp (path, instance->path) == 0 ? conf_files_text (path) : NULL;
   if (text == NULL)
     return false;
   copy_line (text, "ssh=", instance->destination);
@@ -81,7 +80,7 @@ instance_remove_member (const char *id)
     return fail_with (false, "%s: %s", instance_path (id), strerror (EINVAL));
   if (!has_member_here (id))
     return true;
-  CLEANUP_FREE char *output = remote_script_typed (
+  CLEANUP_FREE char *output = remote_script (
     &(struct remote_target){ .via = NULL }, script, WORDS ("remove", id),
     COMMAND_MS);
 
@@ -95,7 +94,7 @@ instance_delete_file (const char *id)
     return false;
   const char *path = instance_path (id), *urls = instance_urls_path (path);
 
-  if (files_exists (urls) && !files_save_typed (urls, NO_STRUCT))
+  if (files_exists (urls) && !files_delete (urls))
     return false;
   if (fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == -1)
     return fail_with (false, "%s: %s", path, strerror (errno));
@@ -115,8 +114,8 @@ run_script (const struct instance *instance, const char *action,
   struct remote_target machine = { .via = "ssh",
                                    .destination = instance->destination };
 
-  return remote_script_typed (&machine, script, words,
-                              address != NULL ? INSTALL_MS : COMMAND_MS);
+  return remote_script (&machine, script, words,
+                        address != NULL ? INSTALL_MS : COMMAND_MS);
 }
 
 bool
@@ -163,7 +162,7 @@ start_member (const struct remote_target *target, const struct conf_node *node,
   CLEANUP_FREE char *text = format_text ("credentials=%.*s\n%s",
                                          (int) strcspn (credentials, "\n"),
                                          credentials, script);
-  CLEANUP_FREE char *output = remote_script_typed (
+  CLEANUP_FREE char *output = remote_script (
     target, text, WORDS (action, id, node->name, urls, peer_urls, members),
     COMMAND_MS);
 
@@ -183,7 +182,7 @@ instance_create_members (struct instance *instance,
 
     printf ("Installing etcd on %s\n", node->name);
     waiting_set_step ("installing etcd on %s", node->name);
-    CLEANUP_FREE char *port = remote_script_typed (
+    CLEANUP_FREE char *port = remote_script (
       &targets[i], script, WORDS ("prepare", instance->id), INSTALL_MS);
 
     if (port == NULL)
@@ -193,7 +192,7 @@ instance_create_members (struct instance *instance,
     append_urls (&urls, "", node, ports[i]);
     append_urls (&members, files_text ("%s=", node->name), node, ports[i] + 1);
   }
-  CLEANUP_FREE char *keys = remote_script_typed (
+  CLEANUP_FREE char *keys = remote_script (
     targets, script, WORDS ("certify", instance->id, addresses), COMMAND_MS);
 
   if (keys == NULL || urls == NULL)
@@ -264,7 +263,7 @@ instance_get_urls (const struct volume_conf *pair)
   const char *ca = conf_value (pair, "etcd-ca");
   const char *urls = conf_value (pair, "etcd");
   CLEANUP_FREE char *file = ca != NULL
-    ? conf_files_text_typed (instance_urls_path (ca))
+    ? conf_files_text (instance_urls_path (ca))
     : NULL;
 
   if (file != NULL)
@@ -329,7 +328,7 @@ bool
 instance_prepare_host (const struct instance *instance,
                        const struct remote_target *host)
 {
-  CLEANUP_FREE char *output = remote_script_typed (
+  CLEANUP_FREE char *output = remote_script (
     host, script, WORDS ("prepare", instance->id), INSTALL_MS);
 
   return output != NULL;
@@ -339,7 +338,7 @@ char *
 instance_certify (const struct instance *instance,
                   const struct remote_target *host, const char *addresses)
 {
-  CLEANUP_FREE char *output = remote_script_typed (
+  CLEANUP_FREE char *output = remote_script (
     host, script, WORDS ("extend", instance->id, addresses), COMMAND_MS);
 
   return output != NULL && output[0] != '\0' ? format_text ("%s", output)
@@ -353,7 +352,7 @@ instance_clear_host (const struct instance *instance,
                      const struct conf_node *node)
 {
   CLEANUP_FREE char *first = instance_select_urls (instance->url, node);
-  CLEANUP_FREE char *port = remote_script_typed (
+  CLEANUP_FREE char *port = remote_script (
     host, script,
     WORDS ("clear", instance->id,
            first != NULL ? strrchr (first, ':') + 1 : NULL),

@@ -103,9 +103,9 @@ publish_newest (struct history_events events)
   if (lines.count > PAGE_EVENTS)
     newest = (struct history_events){ lines.at + lines.count - PAGE_EVENTS,
                                       PAGE_EVENTS };
-  world_file_load_typed (WORLD_HISTORY, AS (raw, &before));
+  world_file_load (WORLD_HISTORY, AS (raw, &before));
   if (!schema_equal (AS (raw, &before), AS (history_events, &newest)))
-    world_store_typed (WORLD_HISTORY, AS (history_events, &newest));
+    world_store (WORLD_HISTORY, AS (history_events, &newest));
 }
 
 /* NODE is NULL for Proxmox VE.  Returns true if its cursor has changed. */
@@ -143,7 +143,7 @@ history_share (const char *path)
 
   if (newest == NULL)
     return;
-  files_load_typed (path, AS (pairs, &cursors));
+  files_load (path, AS (pairs, &cursors));
   publish_newest (events);
   if (files_exists (PROXMOX_LOG))
     has_changed = update_receiver (&cursors, newest, NULL);
@@ -151,5 +151,5 @@ history_share (const char *path)
     volume_foreach_other (node, pair)
       has_changed |= update_receiver (&cursors, newest, node);
   if (has_changed)
-    files_save_typed (path, AS (pairs, &cursors));
+    files_save (path, AS (pairs, &cursors));
 }

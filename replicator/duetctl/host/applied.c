@@ -96,7 +96,7 @@ parse (const char *text)
 struct volume_conf *
 applied_conf (const struct volume_conf *pair)
 {
-  CLEANUP_FREE char *text = conf_files_text_typed (APPLIED);
+  CLEANUP_FREE char *text = conf_files_text (APPLIED);
   struct volume_conf *conf = parse (text);
   const char *applied = conf_value (conf, "etcd-ca");
   const char *present = conf_value (pair, "etcd-ca");
@@ -113,7 +113,7 @@ applied_text (const struct volume_conf *pair)
 {
   CLEANUP_CONF struct volume_conf *conf = applied_conf (pair);
 
-  return conf != NULL ? conf_files_text_typed (APPLIED) : NULL;
+  return conf != NULL ? conf_files_text (APPLIED) : NULL;
 }
 
 /* Returns TEXT with the edits of the present pair.conf, or NULL. */
@@ -122,7 +122,7 @@ add_edits (const char *path, const char *text)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   CLEANUP_FREE char *applied = applied_text (pair),
-                    *present = conf_files_text_typed (path);
+                    *present = conf_files_text (path);
 
   if (applied == NULL || present == NULL || strcmp (applied, present) == 0)
     return NULL;
@@ -163,7 +163,7 @@ bool
 applied_change (const struct volume_conf *pair, const char *text)
 {
   CLEANUP_FREE char *applied = applied_text (pair);
-  CLEANUP_FREE char *present = conf_files_text_typed (pair->path);
+  CLEANUP_FREE char *present = conf_files_text (pair->path);
 
   if (applied == NULL || present == NULL)
     return true;

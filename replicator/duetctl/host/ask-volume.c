@@ -16,17 +16,16 @@ ask_found (char *path, const struct node_request *request,
 }
 
 bool
-ask_volume_typed (const char *volume, const struct node_request *request,
-                  struct schema_ref answer)
+ask_volume (const char *volume, const struct node_request *request,
+            struct schema_ref answer)
 {
   return ask_found (find_node (volume, (char[CONF_VOLUME]){ "" }), request,
                     answer);
 }
 
 bool
-ask_volume_current_typed (const char *volume,
-                          const struct node_request *request,
-                          struct schema_ref answer)
+ask_volume_current (const char *volume, const struct node_request *request,
+                    struct schema_ref answer)
 {
   return ask_found (find_node_current (volume, (char[CONF_VOLUME]){ "" }),
                     request, answer);
@@ -37,5 +36,5 @@ ask_volume_promote (const char *volume)
 {
   CLEANUP_FREE char *path = find_node (volume, (char[CONF_VOLUME]){ "" });
 
-  return path != NULL && ask_promote_typed (path, false, NO_STRUCT) == EXIT_OK;
+  return path != NULL && ask_promote (path, false, NO_STRUCT) == EXIT_OK;
 }

@@ -140,8 +140,8 @@ is_undecided (enum reason reason)
 }
 
 struct node_result
-ask_typed (const char *path, const struct node_request *request,
-           struct schema_ref answer)
+ask (const char *path, const struct node_request *request,
+     struct schema_ref answer)
 {
   if (is_query (request))
     return exchange (path, request, answer, false);
@@ -162,11 +162,11 @@ ask_typed (const char *path, const struct node_request *request,
 }
 
 struct node_result
-ask_quietly_typed (const char *path, const struct node_request *request,
-                   struct schema_ref answer)
+ask_quietly (const char *path, const struct node_request *request,
+             struct schema_ref answer)
 {
   complain_silence (true);
-  struct node_result result = ask_typed (path, request, answer);
+  struct node_result result = ask (path, request, answer);
 
   complain_silence (false);
   return result;
@@ -187,7 +187,7 @@ ask_allows_role_change (void)
 }
 
 int
-ask_check_answer_typed (struct node_result result)
+ask_check_answer (struct node_result result)
 {
   if (!result.is_refused)
     return result.exists ? EXIT_OK : EXIT_UNREACHABLE;
@@ -204,24 +204,24 @@ int
 ask_for (const char *path, const struct node_request *request,
          struct schema_ref answer)
 {
-  return ask_check_answer_typed (ask_typed (path, request, answer));
+  return ask_check_answer (ask (path, request, answer));
 }
 
 int
-ask_to_typed (const char *path, const struct node_request *request)
+ask_to (const char *path, const struct node_request *request)
 {
   return ask_for (path, request, NO_STRUCT);
 }
 
 int
-ask_promote_typed (const char *path, bool any_copy, struct schema_ref answer)
+ask_promote (const char *path, bool any_copy, struct schema_ref answer)
 {
   return ask_for (
     path, REQUEST ("promote", .force = true, .any_copy = any_copy), answer);
 }
 
 struct node_status
-ask_for_status_typed (const char *path, int *status)
+ask_for_status (const char *path, int *status)
 {
   struct node_status node = {};
 
@@ -230,20 +230,20 @@ ask_for_status_typed (const char *path, int *status)
 }
 
 struct node_status
-ask_status_quietly_typed (const char *path)
+ask_status_quietly (const char *path)
 {
   struct node_status node = {};
 
-  ask_quietly_typed (path, REQUEST ("status"), AS (node_status, &node));
+  ask_quietly (path, REQUEST ("status"), AS (node_status, &node));
   return node;
 }
 
 struct node_status
-ask_progress_typed (const char *path, int *status)
+ask_progress (const char *path, int *status)
 {
   struct node_status node = {};
 
-  *status = ask_check_answer_typed (
+  *status = ask_check_answer (
     exchange (path, REQUEST ("status"), AS (node_status, &node), true));
   return node;
 }
@@ -251,7 +251,7 @@ ask_progress_typed (const char *path, int *status)
 void
 ask_report_primary (const char *path)
 {
-  AUTO (node_status, node) = ask_status_quietly_typed (path);
+  AUTO (node_status, node) = ask_status_quietly (path);
 
   if (!node.state.is_ready && node.state.peer_is_in_charge)
     complain ("the node that serves is %s, at %s: run the command there.",
@@ -260,10 +260,10 @@ ask_report_primary (const char *path)
 }
 
 struct snapshot_list
-ask_snapshots_quietly_typed (const char *path)
+ask_snapshots_quietly (const char *path)
 {
   struct snapshot_list list = {};
 
-  ask_quietly_typed (path, REQUEST ("snapshots"), AS (snapshot_list, &list));
+  ask_quietly (path, REQUEST ("snapshots"), AS (snapshot_list, &list));
   return list;
 }

@@ -13,13 +13,13 @@ static struct node_status
 ask_node (const struct await *wait)
 {
   if (wait->control != NULL)
-    return ask_status_quietly_typed (wait->control);
-  return wait->is_on_any_host ? find_node_status_typed (wait->volume)
-                              : volume_ask_status_typed (wait->volume, NULL);
+    return ask_status_quietly (wait->control);
+  return wait->is_on_any_host ? find_node_status (wait->volume)
+                              : volume_ask_status (wait->volume, NULL);
 }
 
 struct node_status
-await_node_typed (const struct await *wait)
+await_node (const struct await *wait)
 {
   uint64_t until_ms = clock_ms () + wait->limit_ms;
   struct progress progress = { .since_ms = 0 };
@@ -37,7 +37,7 @@ await_node_typed (const struct await *wait)
       return status;
     }
     if (wait->shows_progress)
-      progress_show_waiting_typed (&progress, &status);
+      progress_show_waiting (&progress, &status);
     node_status_clear (&status);
     if (poll_ms < LAST_POLL_MS)
       poll_ms += FIRST_POLL_MS / 2;

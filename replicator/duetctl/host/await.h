@@ -25,10 +25,8 @@ struct await {
 /* Returns the last status, also at the limit.  It does not exist if the node
  * has not answered then.  Prints no error.
  */
-json_t *await_node (const struct await *wait);
-struct node_status await_node_typed (const struct await *wait);
-#define AWAIT_typed(...) await_node_typed (&(struct await){ __VA_ARGS__ })
-#define AWAIT(...)       await_node (&(struct await){ __VA_ARGS__ })
+struct node_status await_node (const struct await *wait);
+#define AWAIT(...) await_node (&(struct await){ __VA_ARGS__ })
 
 /* Conditions for is_over. */
 bool await_in_sync (const struct node_state *node);

@@ -26,23 +26,22 @@ show_lost_ranges (const char *name, const struct node_status *status)
 struct comparison
 compare_copies (const char *name, const char *own, const char *keeper)
 {
-  AUTO (node_status, here) = ask_status_quietly_typed (own);
+  AUTO (node_status, here) = ask_status_quietly (own);
   const char *primary = here.state.is_in_charge ? own : keeper;
-  AUTO (node_status, before) = ask_status_quietly_typed (primary);
+  AUTO (node_status, before) = ask_status_quietly (primary);
   struct comparison result = { .is_complete = false };
 
   if (!before.state.is_verifying &&
-      ask_to_typed (primary, REQUEST ("verify")) != EXIT_OK)
+      ask_to (primary, REQUEST ("verify")) != EXIT_OK)
     return result;
-  AUTO (node_status, after) = AWAIT_typed (.control = primary,
-                                           .is_over = has_compared,
-                                           .limit_ms = AWAIT_NO_LIMIT,
-                                           .obeys_timeout = true);
+  AUTO (node_status,
+        after) = AWAIT (.control = primary, .is_over = has_compared,
+                        .limit_ms = AWAIT_NO_LIMIT, .obeys_timeout = true);
 
   if (!after.verify.exists || after.verify.is_active ||
       after.verify.why_ended != NULL || !after.state.is_in_sync)
     return result;
-  AUTO (node_status, kept) = ask_status_quietly_typed (keeper);
+  AUTO (node_status, kept) = ask_status_quietly (keeper);
 
   return (struct comparison){ kept.exists, after.compared.different_blocks,
                               show_lost_ranges (name, &kept) };

@@ -69,8 +69,8 @@ unit_of (const struct volume_conf *conf, const struct conf_line *line,
 static char *
 ask_systemd (const char *unit, const char *properties)
 {
-  return run_for_text_typed (
-    WORDS ("systemctl", "show", "-P", properties, unit), "", 0);
+  return run_for_text (WORDS ("systemctl", "show", "-P", properties, unit), "",
+                       0);
 }
 
 /* If a drop-in gives UNIT another user, more groups or a mount for PATH, its
@@ -157,7 +157,7 @@ check_keys (const struct passwd *user, const struct volume_conf *conf,
 {
   if (strcmp (line->key, "nbd-tls-certificates") != 0)
     return check_key (user, conf, line, line->value);
-  AUTO (strings, paths) = files_glob_typed (
+  AUTO (strings, paths) = files_glob (
     files_text ("%s/{ca-cert,{client,server}-{cert,key}}.pem", line->value));
 
   vector_foreach (path, paths)

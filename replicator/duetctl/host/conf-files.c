@@ -52,7 +52,7 @@ conf_files_check_places (const struct volume_conf *conf)
 }
 
 char *
-conf_files_text_typed (const char *path)
+conf_files_text (const char *path)
 {
   struct textfile file;
 
@@ -64,18 +64,10 @@ conf_files_text_typed (const char *path)
   return text;
 }
 
-json_t *
-conf_files_text (const char *path)
-{
-  CLEANUP_FREE char *text = conf_files_text_typed (path);
-
-  return json_string (text);
-}
-
 bool
 conf_files_write (const char *path, const char *text)
 {
-  CLEANUP_FREE char *old = conf_files_text_typed (path);
+  CLEANUP_FREE char *old = conf_files_text (path);
   bool same = old != NULL && strcmp (old, text) == 0;
   struct stat folder;
 

@@ -27,7 +27,7 @@ files_format (char text[PATH_MAX], const char *format, ...)
 }
 
 struct strings
-files_glob_typed (const char *pattern)
+files_glob (const char *pattern)
 {
   struct strings paths = {};
   glob_t found = { 0 };
@@ -37,14 +37,6 @@ files_glob_typed (const char *pattern)
     lists_add_text (&paths, "%s", found.gl_pathv[i]);
   globfree (&found);
   return paths;
-}
-
-json_t *
-files_glob (const char *pattern)
-{
-  AUTO (strings, paths) = files_glob_typed (pattern);
-
-  return schema_render (AS (strings, &paths));
 }
 
 bool
@@ -100,57 +92,27 @@ open_folder (const char *path, bool creates)
   return folder;
 }
 
-json_t *
-files_load (const char *path)
+char *
+files_load_text (const char *path)
 {
   CLEANUP_CLOSE int folder = open_folder (path, false);
   int fd = folder != -1
     ? openat (folder, basename (path), flags_for (path, strlen (path)))
     : -1;
   FILE *file = fd != -1 ? fdopen (fd, "r") : NULL;
-  json_t *content = NULL;
+  char *text = NULL;
 
-  if (file == NULL)
+  if (file == NULL) {
     cleanup_close (&fd);
-  else {
-    content = json_loadf (file, JSON_DECODE_ANY, NULL);
-    fclose (file);
+    return NULL;
   }
-  return content;
-}
+  ssize_t length = getdelim (&text, &(size_t){ 0 }, '\0', file);
 
-bool
-files_load_typed (const char *path, struct schema_ref content)
-{
-  json_auto_t *json = files_load (path);
-
-  schema_parse (content, json);
-  return json != NULL;
-}
-
-bool
-files_load_valid (const char *path, struct schema_ref content)
-{
-  AUTO (raw, raw) = {};
-
-  files_load_typed (path, AS (raw, &raw));
-  return schema_take (content, schema_render (AS (raw, &raw)));
-}
-
-bool
-files_save_typed (const char *path, struct schema_ref content)
-{
-  json_auto_t *json = schema_render (content);
-
-  return files_save (path, json);
-}
-
-bool
-files_publish_typed (const char *path, struct schema_ref content)
-{
-  json_auto_t *json = schema_render (content);
-
-  return files_publish (path, json);
+  fclose (file);
+  if (length > 0 && text[length - 1] != '\0')
+    return text;
+  free (text);
+  return NULL;
 }
 
 bool
@@ -177,29 +139,6 @@ files_save_text (const char *path, const char *text, mode_t mode)
   return saved;
 }
 
-static bool
-save_json (const char *path, const json_t *content, mode_t mode)
-{
-  CLEANUP_FREE char *text = json_dumps (content,
-                                        JSON_COMPACT | JSON_ENCODE_ANY);
-
-  if (text == NULL && content != NULL)
-    abort ();
-  return files_save_text (path, text, mode);
-}
-
-bool
-files_save (const char *path, const json_t *content)
-{
-  return save_json (path, content, 0600);
-}
-
-bool
-files_publish (const char *path, const json_t *content)
-{
-  return save_json (path, content, 0644);
-}
-
 bool
 files_remove (const char *path)
 {
@@ -209,7 +148,7 @@ files_remove (const char *path)
                         files_text ("/proc/%d/fd/%d/%s", (int) getpid (),
                                     folder, basename (path)))) == 0;
 
-  return removed && files_save (path, NULL);
+  return removed && files_delete (path);
 }
 
 FILE *

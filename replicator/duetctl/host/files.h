@@ -36,31 +36,30 @@ bool files_exists (const char *path);
 /* Is PATH below DATA_FOLDER? */
 bool files_is_in_pool (const char *path);
 /* Returns the paths that match PATTERN. */
-struct strings files_glob_typed (const char *pattern);
+struct strings files_glob (const char *pattern);
 /* Returns false without a message if the file cannot be read, or is no JSON. */
-bool files_load_typed (const char *path, struct schema_ref content);
+bool files_load (const char *path, struct schema_ref content);
 /* The same, and also returns false if the table finds it invalid. */
 bool files_load_valid (const char *path, struct schema_ref content);
 /* Returns the struct NAME that files_load finds. */
-#define files_read(name, path)                     \
-  __extension__({                                  \
-    struct name content_ = {};                     \
-    files_load_typed (path, AS (name, &content_)); \
-    content_;                                      \
+#define files_read(name, path)               \
+  __extension__({                            \
+    struct name content_ = {};               \
+    files_load (path, AS (name, &content_)); \
+    content_;                                \
   })
-bool files_save_typed (const char *path, struct schema_ref content);
-bool files_publish_typed (const char *path, struct schema_ref content);
-/* Returns an array with the paths that match PATTERN. */
-json_t *files_glob (const char *pattern);
-/* Returns NULL without a message if the file cannot be read. */
-json_t *files_load (const char *path);
+/* Returns NULL if the file cannot be read, is empty, or has a zero byte.  The
+ * caller frees the result.
+ */
+char *files_load_text (const char *path);
 /* These functions replace a file durably, and create its folders.  If the
- * content is NULL, they delete the file.
+ * content is NULL or does not exist, they delete the file.
  */
 bool files_save_text (const char *path, const char *text, mode_t mode);
-bool files_save (const char *path, const json_t *content);
+bool files_save (const char *path, struct schema_ref content);
 /* Like files_save, for a file that the nodes read. */
-bool files_publish (const char *path, const json_t *content);
+bool files_publish (const char *path, struct schema_ref content);
+#define files_delete(path) files_save_text (path, NULL, 0)
 /* Deletes a folder with its content, durably. */
 bool files_remove (const char *path);
 

@@ -117,7 +117,7 @@ find_node_on (const char *volume, const struct volume_conf *conf,
 }
 
 struct node_status
-find_node_status_typed (const char *volume)
+find_node_status (const char *volume)
 {
   CLEANUP_LOCATION struct location location = location_find (volume);
   struct node_status status = {};

@@ -42,7 +42,7 @@ add_disks (struct guest_disks *disks, unsigned guest, char *text)
 struct guest_disks
 guests_read (void)
 {
-  AUTO (strings, paths) = files_glob_typed (GUESTS_FOLDERS "/*.conf");
+  AUTO (strings, paths) = files_glob (GUESTS_FOLDERS "/*.conf");
   struct guest_disks disks = {};
 
   vector_foreach (one, paths) {
@@ -87,7 +87,7 @@ find_name (char *text)
 struct pairs
 guests_read_names (void)
 {
-  AUTO (strings, paths) = files_glob_typed (GUESTS_FOLDERS "/*.conf");
+  AUTO (strings, paths) = files_glob (GUESTS_FOLDERS "/*.conf");
   struct pairs names = {};
 
   vector_foreach (one, paths) {

@@ -40,12 +40,11 @@ bool volumes_are_several (void);
 bool volumes_list (struct volumes *volumes);
 /* Returns the content of NAME.conf, or NULL if it is missing or invalid. */
 struct volume_conf *volume_read_conf (const char *name);
-/* Returns the status of the volume's node on this machine, or NULL if the node
- * does not answer.  CONF may be NULL.
+/* Returns the status of the volume's node on this machine.  It does not
+ * exist if the node does not answer.  CONF may be NULL.
  */
-json_t *volume_ask_status (const char *name, const struct volume_conf *conf);
-struct node_status volume_ask_status_typed (const char *name,
-                                            const struct volume_conf *conf);
+struct node_status volume_ask_status (const char *name,
+                                      const struct volume_conf *conf);
 /* Returns the peer of this machine in CONF, or NULL if there is none.  CONF may
  * be NULL.
  */
@@ -108,9 +107,8 @@ struct volume_conf *conf_files_read_pair (void);
  * pair.conf.  Returns false after printing an error.
  */
 bool conf_files_check_places (const struct volume_conf *conf);
-/* Returns the text of the file PATH, or NULL if it cannot be read. */
-json_t *conf_files_text (const char *path);
-char *conf_files_text_typed (const char *path);
+/* Returns the text of the file PATH, which the caller frees, or NULL if it cannot be read. */
+char *conf_files_text (const char *path);
 /* Gives the file PATH the content TEXT, durably.  A file that has this content
  * keeps its timestamp.  Returns false after printing an error.
  */
@@ -229,8 +227,7 @@ char *find_node_on (const char *volume, const struct volume_conf *conf,
 /* Like volume_ask_status.  In a cluster, returns the status of the node that
  * serves, or else of any that answers.
  */
-json_t *find_node_status (const char *volume);
-struct node_status find_node_status_typed (const char *volume);
+struct node_status find_node_status (const char *volume);
 /* Like find_node, but also returns the socket of a node that is configured on
  * this machine and does not run yet.  If a cluster's volume has no copy here,
  * that socket does not exist: use find_node_status.
@@ -244,17 +241,16 @@ char *find_future_node (const char *volume, char name[CONF_VOLUME]);
  * limit.  A request that changes something cannot be withdrawn, so it waits as
  * long as ask_is_alive allows.  After a refusal, ANSWER is empty.
  */
-struct node_result ask_typed (const char *path,
-                              const struct node_request *request,
-                              struct schema_ref answer);
+struct node_result ask (const char *path, const struct node_request *request,
+                        struct schema_ref answer);
 /* Queries a node whose answer is late, and updates *ANSWERED_MS.  If the node
  * has been silent for LIMIT_SILENT_MS, prints an error and returns false.
  */
 bool ask_is_alive (const char *path, uint64_t *answered_ms);
 /* Like ask, but prints no message. */
-struct node_result ask_quietly_typed (const char *path,
-                                      const struct node_request *request,
-                                      struct schema_ref answer);
+struct node_result ask_quietly (const char *path,
+                                const struct node_request *request,
+                                struct schema_ref answer);
 /* Call this after a node has refused a command.  If another node serves, tells
  * the user which one.
  */
@@ -266,36 +262,34 @@ enum { ASK_NOT_PRIMARY = -2 };
 void ask_allow_role_change (bool allowed);
 bool ask_allows_role_change (void);
 /* Prints the error of a refusal, and returns the exit status. */
-int ask_check_answer_typed (struct node_result result);
+int ask_check_answer (struct node_result result);
 /* Both steps, with or without an answer. */
 int ask_for (const char *path, const struct node_request *request,
              struct schema_ref answer);
-int ask_to_typed (const char *path, const struct node_request *request);
+int ask_to (const char *path, const struct node_request *request);
 /* Like ask_for.  This is the only function that promotes by force, which can
  * lose the peer's writes.  The user must have given up the peer's copy, or the
  * peer must be fenced.  ANY_COPY is as for engine_promote.
  */
-int ask_promote_typed (const char *path, bool any_copy,
-                       struct schema_ref answer);
+int ask_promote (const char *path, bool any_copy, struct schema_ref answer);
 /* Like ask_for and ask_quietly.  *STATUS is the exit status. */
-struct node_status ask_for_status_typed (const char *path, int *status);
-struct node_status ask_status_quietly_typed (const char *path);
-struct snapshot_list ask_snapshots_quietly_typed (const char *path);
+struct node_status ask_for_status (const char *path, int *status);
+struct node_status ask_status_quietly (const char *path);
+struct snapshot_list ask_snapshots_quietly (const char *path);
 /* Returns the node's status, even if the node is slow.  Use this to follow a
  * command that the node has begun.  Sets *STATUS to the exit status.
  */
-struct node_status ask_progress_typed (const char *path, int *status);
+struct node_status ask_progress (const char *path, int *status);
 
 /* ------------------------------------------------------------- ask-volume.c */
 
 /* Like ask_for, for the node from find_node or find_node_current.  They return
  * false after printing an error.
  */
-bool ask_volume_typed (const char *volume, const struct node_request *request,
-                       struct schema_ref answer);
-bool ask_volume_current_typed (const char *volume,
-                               const struct node_request *request,
-                               struct schema_ref answer);
+bool ask_volume (const char *volume, const struct node_request *request,
+                 struct schema_ref answer);
+bool ask_volume_current (const char *volume, const struct node_request *request,
+                         struct schema_ref answer);
 /* Calls ask_promote for the node from find_node. */
 bool ask_volume_promote (const char *volume);
 
@@ -304,46 +298,23 @@ bool ask_volume_promote (const char *volume);
 /* Translates the value of --to=, which may be a host name, to "this", "peer" or
  * "other".  Returns NULL after printing an error.
  */
-const char *switchover_target_typed (const char *to,
-                                     const struct node_status *node);
+const char *switchover_target (const char *to, const struct node_status *node);
 /* Like ask, for a switchover.  DONE may be NULL. */
-struct node_result switchover_ask_typed (const char *path, const char *to,
-                                         bool end_plain,
-                                         struct node_done *done);
+struct node_result switchover_ask (const char *path, const char *to,
+                                   bool end_plain, struct node_done *done);
 /* Makes the node on PATH serve, for a resize or a rollback.  Returns the exit
  * status.
  */
-int switchover_here_typed (const char *path, const struct node_state *node);
+int switchover_here (const char *path, const struct node_state *node);
 
 /* ---------------------------------------------------------------- present.c */
 
 /* Like ask_for_status, but if the peer is connected, it has sent a frame during
  * this call.  Use this if a command succeeds because of what the peer does.
  */
-struct node_status present_status_typed (const char *path, int *status);
+struct node_status present_status (const char *path, int *status);
 /* The same for NODE, a status that has just been received.  Replaces it. */
-void present_confirm_typed (const char *path, struct node_status *node,
-                            int *status);
-
-/* ---------------------------------------------------------------- ask-json.c */
-
-json_t *ask (const char *path, json_t *request);
-json_t *ask_quietly (const char *path, json_t *request);
-json_t *ask_and_check (const char *path, json_t *request, int *status);
-int ask_to (const char *path, json_t *request);
-json_t *ask_promote (const char *path, bool any_copy, int *status);
-json_t *ask_for_status (const char *path, int *status);
-json_t *ask_status_quietly (const char *path);
-json_t *ask_snapshots_quietly (const char *control);
-json_t *ask_check_answer (json_t *answer, int *status);
-json_t *ask_progress (const char *path, int *status);
-json_t *ask_volume (const char *volume, json_t *request);
-json_t *ask_volume_current (const char *volume, json_t *request);
-const char *switchover_target (const char *to, const json_t *node);
-json_t *switchover_ask (const char *path, const char *to, bool end_plain);
-int switchover_here (const char *path, const json_t *node);
-json_t *present_status (const char *path, int *status);
-json_t *present_confirm (const char *path, json_t *node, int *status);
+void present_confirm (const char *path, struct node_status *node, int *status);
 
 /* --------------------------------------------------------------- progress.c */
 
@@ -358,9 +329,8 @@ struct progress {
 void progress_show (struct progress *progress, const char *name);
 /* Returns the estimated seconds until the end, or 0 if they are unknown. */
 uint64_t progress_left_s (const struct progress *progress);
-void progress_show_waiting (struct progress *progress, const json_t *status);
-void progress_show_waiting_typed (struct progress *progress,
-                                  const struct node_status *status);
+void progress_show_waiting (struct progress *progress,
+                            const struct node_status *status);
 /* Shows the progress until both copies are in sync, or until the link is lost.
  */
 void progress_follow_resync (const char *path);

@@ -26,15 +26,15 @@ left_files_load (void)
   struct left_notes notes = {};
 
   if (files_exists (NOTES_FILE))
-    files_load_typed (NOTES_FILE, AS (left_notes, &notes));
+    files_load (NOTES_FILE, AS (left_notes, &notes));
   return notes;
 }
 
 bool
 left_files_save (struct left_notes notes)
 {
-  return files_publish_typed (
-    NOTES_FILE, notes.count > 0 ? AS (left_notes, &notes) : NO_STRUCT);
+  return files_publish (NOTES_FILE,
+                        notes.count > 0 ? AS (left_notes, &notes) : NO_STRUCT);
 }
 
 /* After a second rename, the files are still where the first note says. */

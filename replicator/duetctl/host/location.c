@@ -76,7 +76,7 @@ location_choose (const struct location *location, struct node_status *status)
 
   node_status_clear (status);
   if (!location->is_in_cluster) {
-    *status = volume_ask_status_typed (location->volume, location->conf);
+    *status = volume_ask_status (location->volume, location->conf);
     return status->exists ? volume_control (location->volume, location->conf)
                           : NULL;
   }
@@ -84,7 +84,7 @@ location_choose (const struct location *location, struct node_status *status)
   for (int i = 0; i < location->count; i++) {
     CLEANUP_FREE char *path = location_reach (location->volume, location->conf,
                                               location->hosts[i]);
-    AUTO (node_status, answer) = path != NULL ? ask_status_quietly_typed (path)
+    AUTO (node_status, answer) = path != NULL ? ask_status_quietly (path)
                                               : node_status_none ();
 
     if (answer.exists && (best == NULL || answer.state.is_in_charge)) {
@@ -148,9 +148,9 @@ location_read_room (const struct location *location, int copy, const char *via,
   AUTO (node_status, status) = {};
 
   if (via != NULL)
-    remote_ask_quietly_typed (via, location->hosts[copy],
-                              WORDS ("status", location->volume, "--json"),
-                              AS (node_status, &status));
+    remote_ask_quietly (via, location->hosts[copy],
+                        WORDS ("status", location->volume, "--json"),
+                        AS (node_status, &status));
   *free_bytes = status.space.free_bytes;
   return status.space.exists;
 }

@@ -31,7 +31,7 @@ maintenance_load (void)
   struct maintenance state = {};
 
   if (!record.exists)
-    files_load_typed (MAINTENANCE_FILE, AS (maintenance, &state));
+    files_load (MAINTENANCE_FILE, AS (maintenance, &state));
   else
     maintenance_set (&state, &record.maintenance);
   return state;

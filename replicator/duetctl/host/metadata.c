@@ -61,14 +61,13 @@ metadata_remember (const char *name, const struct volume_conf *conf)
   struct first_node first = { present_node (name, conf) };
 
   return first.id == 0 ||
-    files_publish_typed (node_file (name), AS (first_node, &first));
+    files_publish (node_file (name), AS (first_node, &first));
 }
 
 bool
 metadata_forget (const char *name)
 {
-  return !files_exists (node_file (name)) ||
-    files_save_typed (node_file (name), NO_STRUCT);
+  return !files_exists (node_file (name)) || files_delete (node_file (name));
 }
 
 bool
@@ -98,7 +97,7 @@ metadata_has_existed (const char *name, const struct volume_conf *conf)
 {
   struct first_node first = {};
 
-  return (files_load_typed (node_file (name), AS (first_node, &first)) &&
+  return (files_load (node_file (name), AS (first_node, &first)) &&
           first.id != present_node (name, conf)) ||
     is_in_cluster_record (conf);
 }

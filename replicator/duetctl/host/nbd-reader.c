@@ -394,7 +394,7 @@ static int
 add_reported (struct nbd_reader_backup_options *options, const char *socket)
 {
   int status;
-  AUTO (node_status, node) = ask_for_status_typed (socket, &status);
+  AUTO (node_status, node) = ask_for_status (socket, &status);
   const char *volume = node.volume_name;
 
   if (volume[0] != '\0' && is_volume (volume))

@@ -48,20 +48,12 @@ add_notice (void *value, const void *argument)
 }
 
 void
-notice_receive_typed (const struct notice_request *request)
+notice_receive (const struct notice_request *request)
 {
   AUTO (view_notices, notices) = {};
 
   world_store_edit (WORLD_NOTICES, AS (view_notices, &notices), add_notice,
                     request);
-}
-
-void
-notice_receive (json_t *request)
-{
-  AUTO (notice_request, typed) = notice_request_take (json_incref (request));
-
-  notice_receive_typed (&typed);
 }
 
 /* A host that hangs, or has 0.8, delays the command only once. */
@@ -109,7 +101,7 @@ tell (const struct notice *notice, const char *state)
                                             : "" };
 
   complain_silence (true);
-  notice_receive_typed (&request);
+  notice_receive (&request);
   if (notice->via != NULL && strcmp (notice->via, "none") != 0)
     tell_others (pair, notice->via, &request);
   complain_silence (false);

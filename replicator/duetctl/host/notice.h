@@ -31,7 +31,6 @@ void notice_begin (const struct notice *notice);
 /* If the job has failed, it explains nothing, not even older reports. */
 void notice_end (const struct notice *notice, bool has_succeeded);
 /* Stores the notice in the REQUEST of another host. */
-void notice_receive_typed (const struct notice_request *request);
-void notice_receive (json_t *request);
+void notice_receive (const struct notice_request *request);
 
 #endif /* DUET_DUETCTL_NOTICE_H */

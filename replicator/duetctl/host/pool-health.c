@@ -8,6 +8,7 @@
 #include "files.h"
 #include "pool-replacement.h"
 #include "pool.h"
+#include "world-store.h"
 
 /* Returns NULL if the result is no problem.  A pool of a cluster need not be
  * mounted on each host, so its volumes report a missing mount.
@@ -35,10 +36,23 @@ describe_cause (const struct volume_conf *conf, const char *pool,
   return NULL;
 }
 
+static void
+replace_result (void *value, const void *argument)
+{
+  struct pool_results *all = value;
+  const struct pool_result *now = argument;
+
+  for (size_t i = all->count; i-- > 0;)
+    if (strcmp (all->at[i].pool, now->pool) == 0)
+      vector_remove (all, i);
+  vector_add (all, *now);
+}
+
 static bool
 store (const struct volume_conf *conf, const char *pool,
        const struct pool_probe *probe)
 {
+  AUTO (pool_results, all) = {};
   struct pool_result before = pool_state_load (pool);
   struct pool_result now = { .state = pool_judge (probe),
                              .clock_ms = clock_ms (),
@@ -50,13 +64,14 @@ store (const struct volume_conf *conf, const char *pool,
     complain ("pool %s: its new state is %s%s%s.", pool,
               pool_state_name (now.state), cause != NULL ? ": " : "",
               now.cause);
-  return files_publish_typed (files_text (POOL_STATE_FOLDER "/%s.json", pool),
-                              AS (pool_result, &now));
+  snprintf (now.pool, sizeof now.pool, "%s", pool);
+  return world_store_edit (WORLD_PROBES, AS (pool_results, &all),
+                           replace_result, &now);
 }
 
 bool
-pool_health_check_typed (const struct volume_conf *conf, struct strings pools,
-                         struct pool_probe *probes)
+pool_health_check (const struct volume_conf *conf, struct strings pools,
+                   struct pool_probe *probes)
 {
   bool done = true;
 
@@ -64,15 +79,6 @@ pool_health_check_typed (const struct volume_conf *conf, struct strings pools,
   for (size_t i = 0; i < pools.count; i++)
     done &= store (conf, pools.at[i], &probes[i]);
   return done;
-}
-
-bool
-pool_health_check (const struct volume_conf *conf, const json_t *pools,
-                   struct pool_probe *probes)
-{
-  AUTO (strings, names) = strings_take (json_incref ((json_t *) pools));
-
-  return pool_health_check_typed (conf, names, probes);
 }
 
 bool
@@ -103,7 +109,7 @@ void
 pool_health_add_findings (struct findings *findings,
                           const struct volume_conf *conf)
 {
-  AUTO (strings, pools) = pool_list_typed (conf);
+  AUTO (strings, pools) = pool_list (conf);
   char host[CONF_HOST];
   int me = conf_this_node (
     conf != NULL ? conf : &(struct volume_conf){ .node_count = 0 }, host);

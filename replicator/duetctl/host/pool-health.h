@@ -12,10 +12,8 @@
 /* Like pool_probe_all, and stores the states.  Returns false after printing an
  * error.
  */
-bool pool_health_check (const struct volume_conf *conf, const json_t *pools,
+bool pool_health_check (const struct volume_conf *conf, struct strings pools,
                         struct pool_probe *probes);
-bool pool_health_check_typed (const struct volume_conf *conf,
-                              struct strings pools, struct pool_probe *probes);
 /* Has "duetctl pool replace" stopped the nodes, and not seen the new disk? */
 bool pool_health_awaits_disk (const char *pool);
 /* Must duetctl leave the files of POOL alone?  This function does not wait for

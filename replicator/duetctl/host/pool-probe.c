@@ -159,8 +159,7 @@ advance (const struct volume_conf *pair, struct attempt *attempt,
   if (attempt->child != 0)
     return waitpid (attempt->child, NULL, WNOHANG) == attempt->child;
   FILE *lock = files_lock (
-    files_text (POOL_STATE_FOLDER "/%s.lock", attempt->pool),
-    LOCK_EX | LOCK_NB);
+    files_text ("/run/duet-pools/%s.lock", attempt->pool), LOCK_EX | LOCK_NB);
 
   if (lock == NULL)
     return false;

@@ -32,7 +32,7 @@ pool_replacement_load (const char *pool)
   struct pool_replacement replacement = {};
 
   replacement.has_begun = files_exists (path) &&
-    files_load_typed (path, AS (pool_replacement, &replacement));
+    files_load (path, AS (pool_replacement, &replacement));
   return replacement;
 }
 
@@ -40,12 +40,11 @@ bool
 pool_replacement_save (const char *pool,
                        const struct pool_replacement *replacement)
 {
-  return files_publish_typed (PATH_OF (pool),
-                              AS (pool_replacement, replacement));
+  return files_publish (PATH_OF (pool), AS (pool_replacement, replacement));
 }
 
 bool
 pool_replacement_end (const char *pool)
 {
-  return files_save_typed (PATH_OF (pool), NO_STRUCT);
+  return files_delete (PATH_OF (pool));
 }

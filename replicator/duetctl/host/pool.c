@@ -46,7 +46,7 @@ pool_check_mounted (const struct volume_conf *conf, const char *pool)
 }
 
 struct strings
-pool_list_typed (const struct volume_conf *conf)
+pool_list (const struct volume_conf *conf)
 {
   struct strings names = {};
   char name[POOL_NAME];
@@ -125,8 +125,8 @@ pool_is_writable (const struct volume_conf *conf, const char *pool)
 }
 
 struct pool_facts
-pool_measure_typed (const struct volume_conf *conf, const char *pool,
-                    const char *host)
+pool_measure (const struct volume_conf *conf, const char *pool,
+              const char *host)
 {
   bool mounted = !pools_is_missing (conf, pool, NULL), known;
   char folder[POOL_PATH] = DATA_FOLDER;
@@ -219,7 +219,7 @@ bool
 pool_has_other_label (const struct volume_conf *conf, const char *pool,
                       char *why)
 {
-  AUTO (strings, pools) = pool_list_typed (conf);
+  AUTO (strings, pools) = pool_list (conf);
   char mount[POOL_PATH], other[POOL_PATH], label[POOL_NAME];
   struct stat here, there;
 
@@ -241,7 +241,7 @@ pool_has_other_label (const struct volume_conf *conf, const char *pool,
 void
 pool_set_label (const struct volume_conf *conf, const char *pool)
 {
-  AUTO (strings, pools) = pool_list_typed (conf);
+  AUTO (strings, pools) = pool_list (conf);
   char mount[POOL_PATH], label[POOL_NAME];
 
   if (pools_is_mount_point (pool_root (conf, pool, mount)) &&
@@ -346,7 +346,7 @@ format_own_drop_in (const struct volume_conf *conf, const char *mount)
 static bool
 install_drop_in (const char *path, const char *text, const char *mount)
 {
-  CLEANUP_FREE char *old = conf_files_text_typed (path);
+  CLEANUP_FREE char *old = conf_files_text (path);
 
   if (old == NULL || strcmp (old, text) != 0)
     return files_save_text (path, text, 0644) && enable_starter (mount);

@@ -5,8 +5,6 @@
 #ifndef DUET_DUETCTL_POOL_H
 #define DUET_DUETCTL_POOL_H
 
-#include <jansson.h>
-
 #include "conf/pools.h"
 #include "health/items.h"
 
@@ -15,8 +13,7 @@
 /* Returns false after printing an error if POOL is missing. */
 bool pool_check_mounted (const struct volume_conf *conf, const char *pool);
 /* Returns the names of all pools, the default one first. */
-json_t *pool_list (const struct volume_conf *conf);
-struct strings pool_list_typed (const struct volume_conf *conf);
+struct strings pool_list (const struct volume_conf *conf);
 /* Writes the mount point of POOL to PATH, and returns PATH.  For a default pool
  * on the system disk, that is its folder, or the parent of a missing one.
  */
@@ -29,10 +26,8 @@ bool pool_folder_is_writable (const char *folder);
  */
 bool pool_is_writable (const struct volume_conf *conf, const char *pool);
 /* Returns the state of POOL on this machine, which is called HOST. */
-json_t *pool_measure (const struct volume_conf *conf, const char *pool,
-                      const char *host);
-struct pool_facts pool_measure_typed (const struct volume_conf *conf,
-                                      const char *pool, const char *host);
+struct pool_facts pool_measure (const struct volume_conf *conf,
+                                const char *pool, const char *host);
 /* Checks that POOL is mounted, and gives the user duet a folder in it.  Returns
  * false after printing an error.
  */

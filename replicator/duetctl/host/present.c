@@ -18,7 +18,7 @@ enum {
 };
 
 void
-present_confirm_typed (const char *path, struct node_status *node, int *status)
+present_confirm (const char *path, struct node_status *node, int *status)
 {
   uint64_t frames = node->link.frames_received,
            until_ms = clock_ms () + PROOF_MS;
@@ -36,15 +36,15 @@ present_confirm_typed (const char *path, struct node_status *node, int *status)
       return;
     }
     run_sleep_ms (POLL_MS);
-    *node = ask_for_status_typed (path, status);
+    *node = ask_for_status (path, status);
   }
 }
 
 struct node_status
-present_status_typed (const char *path, int *status)
+present_status (const char *path, int *status)
 {
-  struct node_status node = ask_for_status_typed (path, status);
+  struct node_status node = ask_for_status (path, status);
 
-  present_confirm_typed (path, &node, status);
+  present_confirm (path, &node, status);
   return node;
 }

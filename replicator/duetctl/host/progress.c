@@ -79,8 +79,8 @@ progress_show (struct progress *progress, const char *name)
 }
 
 void
-progress_show_waiting_typed (struct progress *progress,
-                             const struct node_status *status)
+progress_show_waiting (struct progress *progress,
+                       const struct node_status *status)
 {
   uint64_t done;
 
@@ -106,9 +106,9 @@ progress_follow_resync (const char *path)
 
   progress_watch_interrupt ();
   while (!over) {
-    AUTO (node_status, status) = ask_status_quietly_typed (path);
+    AUTO (node_status, status) = ask_status_quietly (path);
 
-    progress_show_waiting_typed (&progress, &status);
+    progress_show_waiting (&progress, &status);
     if (status.state.is_connected)
       linked_ms = clock_ms ();
     over = status.state.is_in_sync || clock_ms () > linked_ms + TIMEOUT_MS;

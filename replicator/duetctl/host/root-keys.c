@@ -45,14 +45,13 @@ add_line (struct pairs *keys, const char *line)
 struct strings
 root_keys_own (void)
 {
-  AUTO (strings, paths) = files_glob_typed (files_text ("%s/.ssh/*", home ()));
+  AUTO (strings, paths) = files_glob (files_text ("%s/.ssh/*", home ()));
   AUTO (pairs, keys) = {};
   struct strings list = {};
 
   vector_foreach (one, paths) {
     const char *path = *one;
-    CLEANUP_FREE char *public = conf_files_text_typed (
-      files_text ("%s.pub", path));
+    CLEANUP_FREE char *public = conf_files_text (files_text ("%s.pub", path));
     CLEANUP_FREE char *derived = NULL;
 
     if (public == NULL && strncmp (basename (path), "id_", 3) == 0 &&

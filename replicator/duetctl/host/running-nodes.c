@@ -39,7 +39,7 @@ volume_of (const char *path)
 static void
 add_matching (struct running_nodes *nodes, const char *pattern)
 {
-  AUTO (strings, paths) = files_glob_typed (pattern);
+  AUTO (strings, paths) = files_glob (pattern);
 
   vector_foreach (path, paths)
     vector_add (nodes,

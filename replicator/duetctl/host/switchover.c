@@ -8,7 +8,7 @@
 enum { RESULT_MS = 20000 }; /* how long to wait for a late result */
 
 const char *
-switchover_target_typed (const char *to, const struct node_status *node)
+switchover_target (const char *to, const struct node_status *node)
 {
   const char *here = node->name;
   const char *there = node->peer.name;
@@ -52,7 +52,7 @@ await_result (const char *path, bool here, struct node_result *result,
                               .is_over = here ? has_ended_here
                                               : has_ended_there,
                               .limit_ms = RESULT_MS };
-  AUTO (node_status, status) = await_node_typed (&wait);
+  AUTO (node_status, status) = await_node (&wait);
 
   if (here ? status.state.is_serving : status.state.peer_is_in_charge) {
     *result = (struct node_result){ .exists = true };
@@ -64,23 +64,23 @@ await_result (const char *path, bool here, struct node_result *result,
 }
 
 struct node_result
-switchover_ask_typed (const char *path, const char *to, bool end_plain,
-                      struct node_done *done)
+switchover_ask (const char *path, const char *to, bool end_plain,
+                struct node_done *done)
 {
   uint64_t began_us = clock_us ();
   AUTO (node_done, unused) = {};
-  AUTO (node_status, node) = ask_for_status_typed (path, &(int){ 0 });
+  AUTO (node_status, node) = ask_for_status (path, &(int){ 0 });
   bool here = strcmp (to, "this") == 0 ||
     (strcmp (to, "other") == 0 && node.state.state != STATE_PRIMARY);
 
   /* If the roles are right already, the node agrees without asking its peer. */
   if (!here && node.state.peer_is_in_charge)
-    present_confirm_typed (path, &node, &(int){ 0 });
+    present_confirm (path, &node, &(int){ 0 });
   if (!node.exists)
     return (struct node_result){};
   if (done == NULL)
     done = &unused;
-  struct node_result result = ask_typed (
+  struct node_result result = ask (
     path, REQUEST ("switchover", .to = to, .end_plain = end_plain),
     AS (node_done, done));
 
@@ -94,10 +94,9 @@ switchover_ask_typed (const char *path, const char *to, bool end_plain,
 
 /* A primary gets the command too, so that primary=holder leaves it the role. */
 int
-switchover_here_typed (const char *path, const struct node_state *node)
+switchover_here (const char *path, const struct node_state *node)
 {
   if (node->is_ready && node->state != STATE_PRIMARY)
     return EXIT_OK;
-  return ask_check_answer_typed (
-    switchover_ask_typed (path, "this", false, NULL));
+  return ask_check_answer (switchover_ask (path, "this", false, NULL));
 }

@@ -46,7 +46,7 @@ task_content_creation (const char *volume)
 {
   struct task_creation task = {};
 
-  task_read_typed (volume, TASK_CREATE, AS (task_creation, &task));
+  task_read (volume, TASK_CREATE, AS (task_creation, &task));
   return task;
 }
 
@@ -55,7 +55,7 @@ task_content_deletion (const char *volume)
 {
   struct task_deletion task = {};
 
-  task_read_typed (volume, TASK_DELETE, AS (task_deletion, &task));
+  task_read (volume, TASK_DELETE, AS (task_deletion, &task));
   return task;
 }
 
@@ -64,7 +64,7 @@ task_content_rename (const char *volume)
 {
   struct task_rename task = {};
 
-  task_read_typed (volume, TASK_RENAME, AS (task_rename, &task));
+  task_read (volume, TASK_RENAME, AS (task_rename, &task));
   return task;
 }
 
@@ -73,6 +73,6 @@ task_content_rollback (const char *volume)
 {
   struct task_rollback task = {};
 
-  task_read_typed (volume, TASK_ROLLBACK, AS (task_rollback, &task));
+  task_read (volume, TASK_ROLLBACK, AS (task_rollback, &task));
   return task;
 }

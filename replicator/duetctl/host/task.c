@@ -46,28 +46,16 @@ task_describe (enum task_kind kind)
 #define task_path(volume, kind) \
   files_text ("%s/%s%s", conf_folder (), volume, kinds[kind].ending)
 
-json_t *
-task_read (const char *volume, enum task_kind kind)
-{
-  json_auto_t *task = files_load (task_path (volume, kind));
-
-  if (json_is_object (task))
-    return json_incref (task);
-  return task_exists (volume, kind) ? json_object () : NULL;
-}
-
 bool
-task_read_typed (const char *volume, enum task_kind kind,
-                 struct schema_ref task)
+task_read (const char *volume, enum task_kind kind, struct schema_ref task)
 {
-  if (files_load_typed (task_path (volume, kind), task))
+  if (files_load (task_path (volume, kind), task))
     return true;
   return task_exists (volume, kind) && schema_read (task, "{}");
 }
 
 bool
-task_write_typed (const char *volume, enum task_kind kind,
-                  struct schema_ref task)
+task_write (const char *volume, enum task_kind kind, struct schema_ref task)
 {
   CLEANUP_FREE char *text = schema_dump_lines (task, 1);
 
@@ -81,34 +69,16 @@ task_exists (const char *volume, enum task_kind kind)
   return files_exists (task_path (volume, kind));
 }
 
-bool
-task_write (const char *volume, enum task_kind kind, const json_t *task)
-{
-  CLEANUP_FREE char *text = json_dumps (task, JSON_INDENT (1));
-
-  if (text == NULL)
-    complain ("%s: the task cannot be stored.  Use only UTF-8.", volume);
-  return text != NULL && files_save_text (task_path (volume, kind), text, 0640);
-}
-
 void
 task_end (const char *volume, enum task_kind kind)
 {
-  files_save (task_path (volume, kind), NULL);
-}
-
-json_t *
-task_list (enum task_kind kind)
-{
-  AUTO (strings, names) = task_list_typed (kind);
-
-  return schema_render (AS (strings, &names));
+  files_delete (task_path (volume, kind));
 }
 
 struct strings
-task_list_typed (enum task_kind kind)
+task_list (enum task_kind kind)
 {
-  AUTO (strings, paths) = files_glob_typed (task_path ("*", kind));
+  AUTO (strings, paths) = files_glob (task_path ("*", kind));
   struct strings names = {};
 
   vector_foreach (path, paths) {
@@ -124,11 +94,10 @@ task_list_typed (enum task_kind kind)
 bool
 task_has_port (unsigned port)
 {
-  json_auto_t *names = task_list (TASK_DELETE);
+  AUTO (strings, names) = task_list (TASK_DELETE);
 
-  list_foreach (name, names) {
-    AUTO (task_deletion,
-          task) = task_content_deletion (json_string_value (name));
+  vector_foreach (name, names) {
+    AUTO (task_deletion, task) = task_content_deletion (*name);
 
     if (lists_has_number (task.ports, port))
       return true;
@@ -178,9 +147,9 @@ task_is_locked_on (const char *via, const struct conf_node *node,
 {
   struct remote_target target = { .via = via, .node = node, .is_quiet = true };
   CLEANUP_FREE char *output = reach_has_ssh (node)
-    ? remote_script_typed (
-        &target, "[ ! -e \"$1\" ] || flock -ns \"$1\" true || echo locked",
-        WORDS (lock_path (volume)), SECOND_MS)
+    ? remote_script (&target,
+                     "[ ! -e \"$1\" ] || flock -ns \"$1\" true || echo locked",
+                     WORDS (lock_path (volume)), SECOND_MS)
     : NULL;
 
   return output != NULL && output[0] != '\0';

@@ -13,8 +13,6 @@
 #ifndef DUET_DUETCTL_TASK_H
 #define DUET_DUETCTL_TASK_H
 
-#include <jansson.h>
-
 #include "base/lists.h"
 #include "conf/conf.h"
 #include "task-content.h"
@@ -41,28 +39,22 @@ enum task_kind {
 /* Says what is missing, for example "not yet created on both nodes". */
 const char *task_describe (enum task_kind kind);
 
-/* Returns the task, or NULL if there is none.  An invalid file is returned as
- * an empty object.
- */
-json_t *task_read (const char *volume, enum task_kind kind);
 /* Returns false if there is no task.  An invalid file is an empty task. */
-bool task_read_typed (const char *volume, enum task_kind kind,
-                      struct schema_ref task);
-bool task_write_typed (const char *volume, enum task_kind kind,
-                       struct schema_ref task);
-struct strings task_list_typed (enum task_kind kind);
+bool task_read (const char *volume, enum task_kind kind,
+                struct schema_ref task);
 bool task_exists (const char *volume, enum task_kind kind);
-/* Writes the task file durably.  The caller keeps TASK.  Returns false after
+/* Writes the task file durably.  Returns false after
  * printing an error.
  */
-bool task_write (const char *volume, enum task_kind kind, const json_t *task);
+bool task_write (const char *volume, enum task_kind kind,
+                 struct schema_ref task);
 void task_end (const char *volume, enum task_kind kind);
 
 /* Does PORT belong to a volume whose deletion is pending on the other node? */
 bool task_has_port (unsigned port);
 
-/* Returns an array with the names that have a task of KIND. */
-json_t *task_list (enum task_kind kind);
+/* Returns the names that have a task of KIND. */
+struct strings task_list (enum task_kind kind);
 
 /* Locks the volume against other duetctl processes, and waits if it is locked.
  * FIRST is true on the node where the user has typed the command.  On the

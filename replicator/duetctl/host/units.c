@@ -59,8 +59,7 @@ units_is_active (const char *unit)
 static bool
 sync_links (void)
 {
-  AUTO (strings,
-        folders) = files_glob_typed (UNIT_FOLDER "/{,*.wants/,*.requires/}");
+  AUTO (strings, folders) = files_glob (UNIT_FOLDER "/{,*.wants/,*.requires/}");
 
   vector_foreach (folder, folders)
     if (fileio_sync_folder (*folder) != 0 && errno != ENOENT)
@@ -167,7 +166,7 @@ bool
 units_may_stop_node (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
+  AUTO (node_status, status) = volume_ask_status (name, conf);
   const char *file = status.missing_file;
   enum core_state state = status.state.state;
 
@@ -232,7 +231,7 @@ long
 units_main_pid (const char *program, const char *name)
 {
   const char *unit = files_text ("%s@%s.service", program, name);
-  CLEANUP_FREE char *answer = run_for_text_typed (
+  CLEANUP_FREE char *answer = run_for_text (
     WORDS ("systemctl", "show", "-P", "MainPID", unit), "", 0);
 
   return answer != NULL ? strtol (answer, NULL, 10) : 0;
@@ -316,7 +315,7 @@ units_start (const char *name)
 bool
 units_is_connected (const char *name)
 {
-  AUTO (node_status, status) = find_node_status_typed (name);
+  AUTO (node_status, status) = find_node_status (name);
 
   return status.state.is_connected;
 }

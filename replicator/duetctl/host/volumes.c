@@ -131,12 +131,11 @@ volume_read_conf (const char *name)
 }
 
 struct node_status
-volume_ask_status_typed (const char *name, const struct volume_conf *conf)
+volume_ask_status (const char *name, const struct volume_conf *conf)
 {
   CLEANUP_FREE char *control = volume_control (name, conf);
 
-  return control != NULL ? ask_status_quietly_typed (control)
-                         : node_status_none ();
+  return control != NULL ? ask_status_quietly (control) : node_status_none ();
 }
 
 const struct conf_node *
@@ -185,8 +184,8 @@ volume_is_on_peer (const char *via, const struct conf_node *peer,
 {
   AUTO (volume_rows, rows) = {};
 
-  return remote_ask_typed (via, peer, WORDS ("list", "--json"),
-                           AS (volume_rows, &rows))
+  return remote_ask (via, peer, WORDS ("list", "--json"),
+                     AS (volume_rows, &rows))
     ? vector_find (rows, name, name) != NULL
     : fallback;
 }

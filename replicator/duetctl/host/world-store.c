@@ -8,7 +8,7 @@
 
 #include "files.h"
 
-void
+bool
 world_store_edit (enum world_part part, struct schema_ref value,
                   void (*edit) (void *value, const void *argument),
                   const void *argument)
@@ -16,27 +16,20 @@ world_store_edit (enum world_part part, struct schema_ref value,
   FILE *lock = files_lock (WORLD_FILE ".lock", LOCK_EX);
 
   if (lock == NULL)
-    return;
+    return false;
   if (edit != NULL) {
-    world_file_load_typed (part, value);
+    world_file_load (part, value);
     edit (value.at, argument);
   }
   CLEANUP_FREE char *text = world_file_replace (part, value);
+  bool is_saved = files_save_text (WORLD_FILE, text, 0644);
 
-  files_save_text (WORLD_FILE, text, 0644);
   fclose (lock);
+  return is_saved;
 }
 
-void
-world_store_typed (enum world_part part, struct schema_ref value)
+bool
+world_store (enum world_part part, struct schema_ref value)
 {
-  world_store_edit (part, value, NULL, NULL);
-}
-
-void
-world_store (enum world_part part, json_t *value)
-{
-  AUTO (raw, raw) = raw_take (json_incref (value));
-
-  world_store_typed (part, AS (raw, &raw));
+  return world_store_edit (part, value, NULL, NULL);
 }

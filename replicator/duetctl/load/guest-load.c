@@ -5,9 +5,8 @@
  */
 #include "guest-load.h"
 #include "base/clock.h"
+#include "duetctl/host/world-store.h"
 #include "load.h"
-
-#define TOTALS_FILE "/run/duet-load.json"
 
 enum {
   BUSY_BYTES = 16 << 10, /* in a second */
@@ -22,7 +21,7 @@ struct guest_total {
 
 VECTOR (guest_totals, struct guest_total);
 
-/* The content of TOTALS_FILE. */
+/* The part WORLD_GUESTS. */
 struct guest_file {
   uint64_t clock_ms;
   struct guest_load load;
@@ -124,7 +123,7 @@ guest_load_measure (const struct volume_conf *pair,
                     const struct volume_rows *rows)
 {
   AUTO (guest_file, last) = {};
-  bool has_last = files_load_typed (TOTALS_FILE, AS (guest_file, &last));
+  bool has_last = world_file_load (WORLD_GUESTS, AS (guest_file, &last));
   struct guest_file next = { .clock_ms = clock_ms () };
   uint64_t passed_ms = next.clock_ms - last.clock_ms;
 
@@ -134,7 +133,7 @@ guest_load_measure (const struct volume_conf *pair,
   }
   next.totals = read_totals (pair, volumes, rows);
   next.load = compute_load (last.totals, next.totals, passed_ms);
-  files_save_typed (TOTALS_FILE, AS (guest_file, &next));
+  world_store (WORLD_GUESTS, AS (guest_file, &next));
   vector_free (&next.totals);
   return next.load;
 }

@@ -31,7 +31,7 @@ service_answer (void)
   if (cluster.etcd != NULL)
     answer.unreachable = etcd_check_list_unreachable (&cluster);
   answer.time_s = (uint64_t) time (NULL);
-  terminal_show_json_typed (AS (service_answer, &answer));
+  terminal_show_json (AS (service_answer, &answer));
   return true;
 }
 
@@ -47,9 +47,9 @@ service_ask_hosts (struct service *service)
     struct service_answer answer = {};
 
     if (!reach_has_ssh (node) ||
-        !remote_ask_quietly_typed (via, node,
-                                   WORDS ("host", "maintenance", "--second"),
-                                   AS (service_answer, &answer))) {
+        !remote_ask_quietly (via, node,
+                             WORDS ("host", "maintenance", "--second"),
+                             AS (service_answer, &answer))) {
       service_answer_clear (&answer);
       continue;
     }

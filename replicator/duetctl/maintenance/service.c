@@ -128,9 +128,9 @@ edit_file (const struct volume_conf *pair, const struct service_change *change)
 
   if (lock == NULL)
     return false;
-  files_load_typed (MAINTENANCE_FILE, AS (maintenance, &state));
+  files_load (MAINTENANCE_FILE, AS (maintenance, &state));
   bool good = apply_change (pair, &state, change) &&
-    files_save_typed (MAINTENANCE_FILE, AS (maintenance, &state));
+    files_save (MAINTENANCE_FILE, AS (maintenance, &state));
   fclose (lock);
   return good;
 }
@@ -255,8 +255,7 @@ are_copies_in_sync (void)
 
     if (volume_other_node (volume->conf) == NULL)
       continue;
-    AUTO (node_status, status) = volume_ask_status_typed (volume->name,
-                                                          volume->conf);
+    AUTO (node_status, status) = volume_ask_status (volume->name, volume->conf);
 
     if (!status.exists && !units_is_enabled (NODE_UNIT (volume->name)))
       continue;

@@ -18,12 +18,12 @@ proxy_is_exposed (const char *name)
                     *const ends[] = { "", ".d/*.conf" };
 
   for (size_t i = 0; i < 4; i++) {
-    AUTO (strings, paths) = files_glob_typed (
+    AUTO (strings, paths) = files_glob (
       files_text ("/etc/systemd/system/duetproxy@%s.socket%s", instances[i / 2],
                   ends[i % 2]));
 
     vector_foreach (path, paths) {
-      CLEANUP_FREE char *text = conf_files_text_typed (*path);
+      CLEANUP_FREE char *text = conf_files_text (*path);
 
       if (text != NULL && old_defaults_unit_is_exposed (text))
         return true;

@@ -28,7 +28,7 @@ keep_etcd_service_off (void)
 static bool
 convert_host (bool is_new)
 {
-  AUTO (strings, mirrors) = files_glob_typed (MIRRORS_FOLDER "/*");
+  AUTO (strings, mirrors) = files_glob (MIRRORS_FOLDER "/*");
   bool done = old_pools_repair (is_new);
 
   keep_etcd_service_off ();

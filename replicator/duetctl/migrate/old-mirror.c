@@ -59,8 +59,7 @@ read_catalog (const char *name)
 {
   struct old_catalog old = {};
 
-  files_load_typed (system_path (name, MIRRORS_CATALOG),
-                    AS (old_catalog, &old));
+  files_load (system_path (name, MIRRORS_CATALOG), AS (old_catalog, &old));
   return old;
 }
 
@@ -78,7 +77,7 @@ has_format_1 (const char *name)
 static bool
 has_data_disk (const char *name, const struct old_catalog *old)
 {
-  AUTO (strings, snapshots) = files_glob_typed (
+  AUTO (strings, snapshots) = files_glob (
     files_text (DATA_FOLDER "/%s.*.[0-9]*.img.snapshots", name));
   bool needs_snapshots = !old->exists;
 
@@ -97,14 +96,14 @@ has_data_disk (const char *name, const struct old_catalog *old)
 static bool
 copy_guests (const char *name)
 {
-  AUTO (strings, paths) = files_glob_typed (system_path (name, "guests/*/*Z"));
+  AUTO (strings, paths) = files_glob (system_path (name, "guests/*/*Z"));
   size_t skip = strlen (system_path (name, ""));
 
   vector_foreach (path, paths) {
     AUTO (raw, file) = {};
 
-    if (files_load_typed (*path, AS (raw, &file)) &&
-        !files_save_typed (data_path (name, *path + skip), AS (raw, &file)))
+    if (files_load (*path, AS (raw, &file)) &&
+        !files_save (data_path (name, *path + skip), AS (raw, &file)))
       return false;
   }
   return true;
@@ -118,7 +117,7 @@ copy_catalog (const char *name, struct old_catalog *old)
 
   old->format = 2;
   return !old->exists || files_exists (path) ||
-    files_save_typed (path, AS (old_catalog, old));
+    files_save (path, AS (old_catalog, old));
 }
 
 static bool
@@ -136,8 +135,7 @@ clear_system_disk (const char *name, const struct old_catalog *old)
                                     .record = old->record };
 
   return files_remove (system_path (name, "guests")) &&
-    files_save_typed (system_path (name, MIRRORS_CATALOG),
-                      AS (old_catalog, &role));
+    files_save (system_path (name, MIRRORS_CATALOG), AS (old_catalog, &role));
 }
 
 static bool

@@ -130,13 +130,13 @@ remove_node_links (const struct volumes *volumes)
 
   for (size_t i = 0; i < volumes->count; i++) {
     const struct volume *volume = &volumes->list[i];
-    AUTO (strings, links) = files_glob_typed (files_text (
+    AUTO (strings, links) = files_glob (files_text (
       "/etc/systemd/system/*.mount.wants/%s", NODE_UNIT (volume->name)));
 
     if (volume->conf != NULL &&
         strcmp (pools_of_volume (volume->conf), POOL_DEFAULT) != 0)
       vector_foreach (link, links)
-        done &= files_save_typed (*link, NO_STRUCT);
+        done &= files_delete (*link);
   }
   return done;
 }

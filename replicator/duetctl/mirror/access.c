@@ -48,9 +48,8 @@ access_key (const char *name, bool renews, const char **public_key)
     run_program (create);
   /* ssh refuses a key beside the public part of another one. */
   unlink (files_text ("%s.pub", path));
-  *public_key = fileio_commit (path) == 0 ? run_for_text_typed (derive, "", 0)
-                                          : NULL;
-  char *key = *public_key != NULL ? conf_files_text_typed (path) : NULL;
+  *public_key = fileio_commit (path) == 0 ? run_for_text (derive, "", 0) : NULL;
+  char *key = *public_key != NULL ? conf_files_text (path) : NULL;
 
   if (renews)
     unlink (path);
@@ -83,10 +82,10 @@ struct strings
 access_host_keys (void)
 {
   struct strings keys = {};
-  AUTO (strings, paths) = files_glob_typed ("/etc/ssh/ssh_host_*_key.pub");
+  AUTO (strings, paths) = files_glob ("/etc/ssh/ssh_host_*_key.pub");
 
   vector_foreach (path, paths) {
-    char *key = conf_files_text_typed (*path);
+    char *key = conf_files_text (*path);
 
     if (key != NULL)
       vector_add (&keys, key);
@@ -105,7 +104,7 @@ access_save (const char *name, const char *private_key,
       if ((*key)[0] != '\0')
         format_append (&text, HOST_ALIAS " %.*s\n", i,
                        (int) strcspn (*key, "\n"), *key);
-  return files_save_typed (mirror_path (name, KEY_FILE ".pub"), NO_STRUCT) &&
+  return files_delete (mirror_path (name, KEY_FILE ".pub")) &&
     files_save_text (mirror_path (name, KEY_FILE), private_key, 0600) &&
     files_save_text (mirror_path (name, HOSTS_FILE), text, 0600);
 }
@@ -113,8 +112,8 @@ access_save (const char *name, const char *private_key,
 bool
 access_remove (const char *name)
 {
-  return files_save_typed (mirror_path (name, KEY_FILE), NO_STRUCT) &&
-    files_save_typed (mirror_path (name, KEY_FILE ".pub"), NO_STRUCT) &&
+  return files_delete (mirror_path (name, KEY_FILE)) &&
+    files_delete (mirror_path (name, KEY_FILE ".pub")) &&
     access_authorize (name, NULL);
 }
 

@@ -79,7 +79,7 @@ struct strings disk_copies (const char *name);
 /* In these functions, ENTRY and TIME select a state. */
 bool disk_has (const struct mirror *mirror, const struct entry *entry,
                uint64_t time, enum disk_file file);
-/* Like schema_take.  Prints no error. */
+/* Like schema_read_valid.  Prints no error. */
 bool disk_read (const struct mirror *mirror, const struct entry *entry,
                 uint64_t time, enum disk_file file, struct schema_ref content);
 /* If CONTENT is NO_STRUCT, deletes the file. */

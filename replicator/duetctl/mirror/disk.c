@@ -74,8 +74,8 @@ const struct schema_ref disk_mark = {
 struct strings
 disk_copies (const char *name)
 {
-  AUTO (strings, paths) = files_glob_typed (
-    files_text (DATA_FOLDER "/%s.*.[0-9]*.img", name));
+  AUTO (strings,
+        paths) = files_glob (files_text (DATA_FOLDER "/%s.*.[0-9]*.img", name));
   struct strings copies = {};
 
   vector_foreach (path, paths) {
@@ -153,8 +153,8 @@ disk_save_catalog (const struct mirror *mirror)
 {
   disk_make_room (mirror, false);
   mirror->catalog->format = MIRROR_FORMAT;
-  return files_save_typed (data_path (mirror, MIRRORS_CATALOG),
-                           AS (catalog, mirror->catalog));
+  return files_save (data_path (mirror, MIRRORS_CATALOG),
+                     AS (catalog, mirror->catalog));
 }
 
 bool
@@ -168,8 +168,8 @@ disk_save_role (const struct mirror *mirror)
   struct catalog role = { MIRROR_FORMAT, promoted,
                           .record = mirror->catalog->record };
 
-  return files_save_typed (mirror_path (mirror->name, MIRRORS_CATALOG),
-                           (struct schema_ref){ &role_schema, &role });
+  return files_save (mirror_path (mirror->name, MIRRORS_CATALOG),
+                     (struct schema_ref){ &role_schema, &role });
 }
 
 /* ----------------------------------------------------------------- states */
@@ -196,7 +196,7 @@ disk_write (const struct mirror *mirror, const struct entry *entry,
 
   disk_make_room (mirror, false);
   return (content.type == NULL && !files_exists (path)) ||
-    files_save_typed (path, content);
+    files_save (path, content);
 }
 
 bool
@@ -268,6 +268,6 @@ disk_make_room (const struct mirror *mirror, bool is_command)
 
   for (int i = 0; i < (is_command ? 2 : 1); i++)
     if (!has_room (RESERVE_BYTES / 2))
-      files_save_typed (reserve_path (mirror, i), NO_STRUCT);
+      files_delete (reserve_path (mirror, i));
   return is_full;
 }

@@ -8,24 +8,26 @@ bool
 mirror_add_pools (struct mirror_pools *pools, const char *via,
                   const struct conf_node *host)
 {
-  json_auto_t *list = host != NULL
-    ? remote_ask_quietly (via, host, WORDS ("pool", "list", "--json"))
-    : run_for_json (WORDS ("/proc/self/exe", "pool", "list", "--json",
-                           files_text ("--peer-via=%s", via)));
+  AUTO (pool_rows, rows) = {};
+  bool answers = host != NULL
+    ? remote_ask_quietly (via, host, WORDS ("pool", "list", "--json"),
+                          AS (pool_rows, &rows))
+    : run_for_struct (WORDS ("/proc/self/exe", "pool", "list", "--json",
+                             files_text ("--peer-via=%s", via)),
+                      0, AS (pool_rows, &rows));
 
-  list_foreach (item, list)
-    list_foreach (one, listed_find_pool (list, text_at (item, "pool"))) {
-      struct listed_pool listed = listed_pool (one);
-      struct mirror_pool pool = { .free_bytes = listed.free_bytes,
-                                  .total_bytes = listed.total_bytes,
-                                  .is_known = listed.is_known };
+  vector_foreach (row, rows)
+    vector_foreach (one, row->hosts) {
+      struct mirror_pool pool = { .free_bytes = one->free_bytes,
+                                  .total_bytes = one->total_bytes,
+                                  .is_known = one->is_known };
 
-      snprintf (pool.name, sizeof pool.name, "%s", text_at (item, "pool"));
+      snprintf (pool.name, sizeof pool.name, "%s", row->name);
       snprintf (pool.host, sizeof pool.host, "%s",
-                host != NULL ? host->name : listed.host);
+                host != NULL ? host->name : one->host);
       vector_add (pools, pool);
     }
-  return list != NULL;
+  return answers;
 }
 
 struct numbers

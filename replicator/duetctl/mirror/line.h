@@ -55,7 +55,7 @@ bool line_refuse (struct line *line, const char *what);
 /* PAYLOAD may be NULL. */
 bool line_send (struct line *line, struct schema_ref message,
                 const struct line_payload *payload);
-/* Waits for a message, and parses it like schema_take.  PAYLOAD may be NULL,
+/* Waits for a message, and parses it like schema_read.  PAYLOAD may be NULL,
  * and is valid until the next call.  A refusal is a failure that leaves the
  * line usable.  After any failure, MESSAGE is empty.
  */

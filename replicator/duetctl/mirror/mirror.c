@@ -77,8 +77,8 @@ mirror_save_report (const struct mirror *mirror,
                     const struct mirror_report *report)
 {
   return !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS)) ||
-    files_publish_typed (mirror_path (mirror->name, MIRRORS_REPORT),
-                         AS (mirror_report, report));
+    files_publish (mirror_path (mirror->name, MIRRORS_REPORT),
+                   AS (mirror_report, report));
 }
 
 struct mirror_report
@@ -90,8 +90,8 @@ mirror_read_report (const struct mirror *mirror)
 bool
 mirror_save_settings (const struct mirror *mirror)
 {
-  return files_publish_typed (mirror_path (mirror->name, MIRRORS_SETTINGS),
-                              AS (mirror_settings, &mirror->settings));
+  return files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
+                        AS (mirror_settings, &mirror->settings));
 }
 
 /* ------------------------------------------------------------------- lock */

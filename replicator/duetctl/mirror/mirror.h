@@ -47,7 +47,7 @@ struct mirror {
 #define mirror_path(name, file) files_text (MIRRORS_FOLDER "/%s/%s", name, file)
 
 /* Like complain_take.  The caller frees the text. */
-#define mirror_take_error() complain_take_typed ()
+#define mirror_take_error() complain_take ()
 
 bool mirror_check_name (const char *name);
 /* For mirror_read, the mirror need not exist.  For mirror_open_catalog, this
@@ -149,8 +149,7 @@ uint64_t mirror_changed_bytes (const char *volume, const char *snapshot,
   (mirror_changed_bytes (volume, snapshot, UINT64_MAX) == 0)
 struct snapshot_node mirror_status (const char *volume);
 /* The same without a message, and from any node (find_node_status). */
-#define mirror_any_status(volume) \
-  snapshot_node_take (find_node_status_typed (volume))
+#define mirror_any_status(volume) snapshot_node_take (find_node_status (volume))
 struct snapshot_list mirror_snapshots (const char *volume);
 /* WHAT is "create", "delete" or "release". */
 bool mirror_snapshot (const char *volume, const char *what, const char *name);

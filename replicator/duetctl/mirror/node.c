@@ -99,9 +99,8 @@ mirror_changes (const char *volume, const char *old, const char *new,
 
   if (begin + MIRROR_WINDOW < end) {
     complain_silence (true);
-    ask_volume_current_typed (volume,
-                              snapshot_changes_request (old, new, begin),
-                              AS (snapshot_changes, &listed));
+    ask_volume_current (volume, snapshot_changes_request (old, new, begin),
+                        AS (snapshot_changes, &listed));
     complain_silence (false);
   }
   uint64_t rest = !listed.exists ? begin : listed.next != 0 ? listed.next : end;
@@ -173,8 +172,7 @@ mirror_status (const char *volume)
 {
   struct node_status status = {};
 
-  ask_volume_current_typed (volume, REQUEST ("status"),
-                            AS (node_status, &status));
+  ask_volume_current (volume, REQUEST ("status"), AS (node_status, &status));
   return snapshot_node_take (status);
 }
 
@@ -183,8 +181,7 @@ mirror_snapshots (const char *volume)
 {
   struct snapshot_list list = {};
 
-  ask_volume_current_typed (volume, REQUEST ("snapshots"),
-                            AS (snapshot_list, &list));
+  ask_volume_current (volume, REQUEST ("snapshots"), AS (snapshot_list, &list));
   return list;
 }
 
@@ -192,16 +189,15 @@ bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
   WATCHDOG (volume);
-  return ask_volume_current_typed (volume, snapshot_request (what, name),
-                                   NO_STRUCT);
+  return ask_volume_current (volume, snapshot_request (what, name), NO_STRUCT);
 }
 
 bool
 mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 {
   WATCHDOG (volume);
-  return ask_volume_current_typed (
-    volume, snapshot_rollback_request (name, size), NO_STRUCT);
+  return ask_volume_current (volume, snapshot_rollback_request (name, size),
+                             NO_STRUCT);
 }
 
 uint64_t

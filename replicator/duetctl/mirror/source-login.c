@@ -65,7 +65,7 @@ source_login_note (const char *name, struct pairs keys)
   AUTO (pairs, open) = find_open (stored, keys);
 
   if (open.count > 0 && !schema_equal (AS (pairs, &open), AS (pairs, &stored)))
-    files_save_typed (path, AS (pairs, &open));
+    files_save (path, AS (pairs, &open));
 }
 
 static struct strings
@@ -125,9 +125,9 @@ has_sudoer (void)
 static bool
 is_witness (void)
 {
-  AUTO (strings, all) = files_glob_typed ("/var/lib/duet-witness/*/");
-  AUTO (strings, members) = files_glob_typed (
-    "/var/lib/duet-witness/*/member-of-cluster");
+  AUTO (strings, all) = files_glob ("/var/lib/duet-witness/*/");
+  AUTO (strings,
+        members) = files_glob ("/var/lib/duet-witness/*/member-of-cluster");
 
   return all.count > members.count;
 }

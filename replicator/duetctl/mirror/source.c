@@ -105,7 +105,7 @@ add_guest (struct message_snapshot *snapshot, const char *volume)
 {
   AUTO (numbers, guests) = mirror_guests (&volume, 1);
   uint64_t number = guests.at[0];
-  AUTO (strings, paths) = files_glob_typed (
+  AUTO (strings, paths) = files_glob (
     files_text (GUESTS_FOLDERS "/%" PRIu64 ".conf", number));
   struct textfile file = { .text = NULL };
 

@@ -307,7 +307,7 @@ static void
 check_tasks (struct search *search)
 {
   for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
-    AUTO (strings, names) = kind != TASK_PLACE ? task_list_typed (kind)
+    AUTO (strings, names) = kind != TASK_PLACE ? task_list (kind)
                                                : (struct strings){};
 
     vector_foreach (one, names) {

@@ -95,8 +95,7 @@ open_logins_add (struct findings *findings)
 
   if (geteuid () != 0 || record_retires_this_host ())
     return;
-  AUTO (strings,
-        paths) = files_glob_typed (MIRRORS_FOLDER "/*/" MIRRORS_SETTINGS);
+  AUTO (strings, paths) = files_glob (MIRRORS_FOLDER "/*/" MIRRORS_SETTINGS);
 
   vector_foreach (path, paths)
     check_mirror (findings, basename (dirname (files_text ("%s", *path))));

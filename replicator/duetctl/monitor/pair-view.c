@@ -19,10 +19,10 @@
 static struct pair_answer
 describe_this_host (const struct world_sources *sources, struct pool_map *pools)
 {
-  AUTO (strings, names) = pool_list_typed (sources->pair);
+  AUTO (strings, names) = pool_list (sources->pair);
 
   vector_foreach (name, names)
-    vector_add (pools, pool_measure_typed (sources->pair, *name, ""));
+    vector_add (pools, pool_measure (sources->pair, *name, ""));
   return (struct pair_answer){ .exists = true,
                                .has_time = true,
                                .time_s = (uint64_t) time (NULL),
@@ -38,7 +38,7 @@ pair_view_answer (const struct world_sources *sources)
   AUTO (pool_map, pools) = {};
   const struct pair_answer answer = describe_this_host (sources, &pools);
 
-  terminal_show_json_typed (AS (pair_answer, &answer));
+  terminal_show_json (AS (pair_answer, &answer));
 }
 
 static bool
@@ -67,10 +67,10 @@ add_host (struct saved_view *view, const char *host,
   if (!answer->exists)
     return;
   cluster_view_add_pools (view, host, &answer->pools);
-  cluster_view_add_system_typed (view, host, answer->version, &answer->load,
-                                 answer->time_s);
+  cluster_view_add_system (view, host, answer->version, &answer->load,
+                           answer->time_s);
   rows_foreach (row, &answer->volumes)
-    cluster_view_add_node_typed (view, row->name, host, &row->facts, 0);
+    cluster_view_add_node (view, row->name, host, &row->facts, 0);
 }
 
 /* OWN and OTHER are the answers of the two hosts. */
@@ -123,9 +123,9 @@ pair_view_ask (struct world_sources *sources)
   if (peer != NULL && has_login (pair) &&
       !silent_hosts_have (silent, peer->name)) {
     complain_silence (true);
-    remote_ask_quietly_typed (conf_value (pair, "peer-via"), peer,
-                              WORDS ("health", "--second"),
-                              AS (pair_answer, &sources->answer));
+    remote_ask_quietly (conf_value (pair, "peer-via"), peer,
+                        WORDS ("health", "--second"),
+                        AS (pair_answer, &sources->answer));
     complain_silence (false);
     add_servers (&sources->volumes, peer->name, &sources->answer);
   }
@@ -147,7 +147,7 @@ void
 pair_view_keep_answer (const struct world_sources *sources)
 {
   if (has_page (sources->pair))
-    world_store_typed (WORLD_ANSWER, AS (pair_answer, &sources->answer));
+    world_store (WORLD_ANSWER, AS (pair_answer, &sources->answer));
 }
 
 /* The other host's clock has gone on since its answer came. */
@@ -157,7 +157,7 @@ load_answer (void)
   struct pair_answer answer = {};
   struct world_parts parts = { .at[WORLD_ANSWER] = AS (pair_answer, &answer) };
 
-  world_file_read_typed (&parts);
+  world_file_read (&parts);
   if (answer.exists)
     answer.time_s += parts.age_ms[WORLD_ANSWER] / 1000;
   return answer;
@@ -200,5 +200,5 @@ pair_view_publish (const struct world_sources *sources,
   own.load = load;
   AUTO (saved_view, view) = build_view (pair, &own, &other, &silent);
 
-  world_store_typed (WORLD_PAIR, AS (saved_view, &view));
+  world_store (WORLD_PAIR, AS (saved_view, &view));
 }

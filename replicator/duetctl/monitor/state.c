@@ -118,5 +118,5 @@ monitor_save_findings (const struct findings *own, const struct findings *all,
 {
   const struct saved_monitor result = { true, *own, *all, is_silent };
 
-  world_store_typed (WORLD_MONITOR, AS (saved_monitor, &result));
+  world_store (WORLD_MONITOR, AS (saved_monitor, &result));
 }

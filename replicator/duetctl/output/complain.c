@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
-#include "base/json-values.h"
+#include "base/textfile.h"
 #include "output.h"
 
 enum { COMPLAIN_TEXT = 600, ADVISED_TEXT = 2000 };
@@ -70,23 +70,15 @@ complain_stop_collecting (void)
   collecting = NULL;
 }
 
-json_t *
-complain_take (void)
-{
-  CLEANUP_FREE char *text = complain_take_typed ();
-
-  return json_string (text);
-}
-
 char *
-complain_take_advised_typed (struct advice **advice)
+complain_take_advised (struct advice **advice)
 {
   advice_extend (advice, present_level ()->advice);
-  return complain_take_typed ();
+  return complain_take ();
 }
 
 char *
-complain_take_typed (void)
+complain_take (void)
 {
   struct level *level = present_level ();
   char *text;
@@ -97,13 +89,6 @@ complain_take_typed (void)
   level->text[0] = '\0';
   advice_free (&level->advice);
   return text;
-}
-
-json_t *
-complain_take_advised (struct advice **advice)
-{
-  advice_extend (advice, present_level ()->advice);
-  return complain_take ();
 }
 
 void

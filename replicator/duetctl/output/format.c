@@ -43,48 +43,6 @@ format_or_dash (const char *text)
 }
 
 const char *
-format_get_text (const json_t *object, const char *key)
-{
-  const char *value = string_at (object, key);
-
-  return value != NULL ? value : "-";
-}
-
-const char *
-format_node_name (const json_t *status, const char *id)
-{
-  const json_t *peer = json_object_get (status, "peer");
-  const json_t *name = NULL;
-
-  if (strcmp (id, format_get_text (status, "node")) == 0)
-    name = json_object_get (status, "node_name");
-  else if (strcmp (id, format_get_text (peer, "node")) == 0)
-    name = json_object_get (peer, "name");
-  return json_is_string (name) ? json_string_value (name) : id;
-}
-
-bool
-format_get_resync (const json_t *status, uint64_t *done, uint64_t *total)
-{
-  const json_t *resync = json_object_get (status, "resync");
-  bool source = json_is_object (resync);
-
-  *done = source ? number_at (resync, "done_bytes")
-                 : number_at (status, "filling_done_bytes");
-  *total = source ? number_at (resync, "total_bytes")
-                  : number_at (status, "filling_total_bytes");
-  return *total > 0;
-}
-
-void
-format_names (FILE *out, const json_t *names)
-{
-  for (size_t i = 0; i < json_array_size (names); i++)
-    fprintf (out, "%s%s", i > 0 ? ", " : "",
-             json_string_value (json_array_get (names, i)));
-}
-
-const char *
 format_size (uint64_t bytes, char buffer[SIZE_TEXT])
 {
   return values_human_size (bytes, false, buffer);
@@ -166,10 +124,4 @@ format_holder (struct node_holder holder, char buffer[HOLDER_TEXT])
     snprintf (buffer + strlen (buffer), HOLDER_TEXT - strlen (buffer),
               "; %s is refused", holder.fenced);
   return buffer;
-}
-
-bool
-format_has_reason (const json_t *status, enum reason reason)
-{
-  return node_details_reason (status) == reason;
 }

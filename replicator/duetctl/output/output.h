@@ -8,15 +8,11 @@
 
 #include <stdint.h>
 
-#include "base/json-lists.h"
-#include "base/json-values.h"
 #include "base/lists.h"
+#include "base/textfile.h"
 #include "duetctl/cleanup.h"
 #include "format/reasons.h"
-#include "health/findings-json.h"
-#include "health/listed.h"
-#include "health/node-details.h"
-#include "health/node-state.h"
+#include "health/items.h"
 
 /* Exit status; see duetctl(1). */
 enum {
@@ -58,32 +54,17 @@ void complain_collect (bool on);
 /* For a child process, whose collected messages would be lost. */
 void complain_stop_collecting (void);
 /* Returns the messages that the innermost complain_collect has got since the
- * last call, as a JSON string of one line.
+ * last call, as one line, which the caller frees.
  */
-json_t *complain_take (void);
+char *complain_take (void);
 /* The same, and sets *ADVICE to that of these messages. */
-json_t *complain_take_advised (struct advice **advice);
-char *complain_take_typed (void);
-char *complain_take_advised_typed (struct advice **advice);
+char *complain_take_advised (struct advice **advice);
 /* Explains why a connection to PATH has failed with the errno FAILED. */
 void complain_connect (const char *path, int failed);
 
 /* Returns "-" for a TEXT that is NULL or empty. */
 const char *format_or_dash (const char *text);
-/* Returns the string at KEY, or "-" if KEY is missing. */
-const char *format_get_text (const json_t *object, const char *key);
-/* Does a node's STATUS, or its refusal, have this REASON? */
-bool format_has_reason (const json_t *status, enum reason reason);
-/* Prints the strings of an array on one line. */
-void format_names (FILE *out, const json_t *names);
-/* Returns the name of the node with this ID.  Returns the ID if the name is
- * unknown.
- */
-const char *format_node_name (const json_t *status, const char *id);
-/* Reads the progress of the resync, in bytes, from the STATUS of either node.
- * Returns false if no resync runs, or if its progress is unknown.
- */
-bool format_get_resync (const json_t *status, uint64_t *done, uint64_t *total);
+
 /* These functions format a value in BUFFER and return it: a size in binary
  * units, a duration such as "1.5 ms", or a remaining time such as "1:05:00".
  */
@@ -94,8 +75,7 @@ const char *format_clock (uint64_t seconds, char buffer[SIZE_TEXT]);
 const char *format_time_left (uint64_t passed_ms, uint64_t done, uint64_t left,
                               char buffer[SIZE_TEXT]);
 /* These texts are valid until the end of the enclosing block. */
-#define SIZE_OF(bytes)       format_size (bytes, (char[SIZE_TEXT]){ "" })
-#define SIZE_AT(object, key) SIZE_OF (number_at (object, key))
+#define SIZE_OF(bytes) format_size (bytes, (char[SIZE_TEXT]){ "" })
 /* Formats bytes per second as "1.2 MiB/s (10.0 Mbit/s)". */
 const char *format_rate (uint64_t rate, char buffer[RATE_TEXT]);
 /* Formats a Unix time as local "YYYY-MM-DD HH:MM", with or without seconds. */
@@ -107,8 +87,7 @@ const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
 const char *format_holder (struct node_holder holder, char buffer[HOLDER_TEXT]);
 
 /* Prints an answer as --json does. */
-void terminal_show_json (const json_t *answer);
-void terminal_show_json_typed (struct schema_ref answer);
+void terminal_show_json (struct schema_ref answer);
 /* Asks the user to confirm by typing "yes". */
 bool terminal_confirm (const char *question);
 /* The same for a plan that deletes no data; "y" is enough. */

@@ -12,15 +12,7 @@ static void (*question_hook) (void *);
 static void *question_argument;
 
 void
-terminal_show_json (const json_t *answer)
-{
-  json_dumpf (answer, stdout,
-              JSON_INDENT (2) | JSON_ENCODE_ANY | JSON_PRESERVE_ORDER);
-  printf ("\n");
-}
-
-void
-terminal_show_json_typed (struct schema_ref answer)
+terminal_show_json (struct schema_ref answer)
 {
   CLEANUP_FREE char *text = schema_dump_lines (answer, 2);
 

@@ -55,11 +55,10 @@ bool
 pool_copies_stop_node (const struct volume *volume)
 {
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
-  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
-                                                        volume->conf);
+  AUTO (node_status, status) = volume_ask_status (volume->name, volume->conf);
 
   if (status.state.is_in_sync && status.state.is_in_charge)
-    switchover_ask_typed (control, "peer", false, NULL);
+    switchover_ask (control, "peer", false, NULL);
   return units_halt_node (volume->name);
 }
 
@@ -135,8 +134,7 @@ static struct pool_copy
 describe_copy (const struct volume *volume, const char *pool,
                struct gen_record *record)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (volume->name,
-                                                        volume->conf);
+  AUTO (node_status, status) = volume_ask_status (volume->name, volume->conf);
   struct pool_copy copy = {
     .name = lists_copy_text (volume->name),
     .state_name = lists_copy_text (status.state_name),
@@ -209,8 +207,8 @@ ask_peer (const struct volume *volume, const struct conf_node *peer,
 
     lists_add_text (&answers->hosts, "%s", peer->name);
     if (remote_reach (via, peer) == PEER_READY)
-      remote_ask_typed (via, peer, WORDS ("pool", "replace", "--second", pool),
-                        AS (pool_copies, &copies));
+      remote_ask (via, peer, WORDS ("pool", "replace", "--second", pool),
+                  AS (pool_copies, &copies));
     vector_foreach (copy, copies) {
       lists_set_text (&copy->name,
                       files_text ("%s/%s", peer->name, copy->name));

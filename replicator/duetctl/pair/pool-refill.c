@@ -23,8 +23,8 @@ pool_refill_start (const struct volumes *volumes)
 
   for (size_t i = 0; i < volumes->count; i++) {
     const char *name = volumes->list[i].name;
-    AUTO (node_status,
-          status) = volume_ask_status_typed (name, volumes->list[i].conf);
+    AUTO (node_status, status) = volume_ask_status (name,
+                                                    volumes->list[i].conf);
 
     if (nodes_is_enabled (name))
       done &= pool_prepare_unit (name) &&
@@ -87,7 +87,7 @@ static void
 poll_volume (struct refill *refill, const struct volume *volume)
 {
   const char *name = volume->name;
-  AUTO (node_status, status) = volume_ask_status_typed (name, volume->conf);
+  AUTO (node_status, status) = volume_ask_status (name, volume->conf);
   const struct node_state node = status.state;
   bool is_active = status.snapshots.receiving != NULL ||
     (node.state == STATE_SYNCING && node.is_connected);

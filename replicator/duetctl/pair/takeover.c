@@ -313,7 +313,7 @@ examine (struct takeover *takeover)
   node_status_clear (&takeover->status);
   takeover->status = takeover->is_pool_missing
     ? describe_missing_node (takeover)
-    : ask_for_status_typed (takeover->socket, &status);
+    : ask_for_status (takeover->socket, &status);
   holder = takeover->status.holder.host;
   takeover->is_connected = takeover->status.state.is_connected;
   takeover->is_free = holder[0] == '\0';
@@ -370,8 +370,7 @@ examine_patiently (struct takeover *takeover)
   if (status != EXIT_OK || is_online || !takeover->is_connected)
     return status;
   /* The node may need longer to notice, so only a frame refutes the cluster. */
-  AUTO (node_status, confirmed) = present_status_typed (takeover->socket,
-                                                        &status);
+  AUTO (node_status, confirmed) = present_status (takeover->socket, &status);
 
   return status == EXIT_OK ? examine (takeover) : status;
 }
@@ -463,7 +462,7 @@ check_unused_there (const struct takeover *takeover)
 static int
 promote (const struct takeover *takeover)
 {
-  return ask_promote_typed (takeover->socket, false, NO_STRUCT);
+  return ask_promote (takeover->socket, false, NO_STRUCT);
 }
 
 /* Makes this host the holder, or lets its node serve alone. */
@@ -518,7 +517,7 @@ carry_out (struct takeover *takeover)
     status = update (takeover, false);
   if (status == EXIT_OK && takeover->cause == NULL &&
       request->need == NEED_PRIMARY)
-    status = switchover_here_typed (takeover->socket, &takeover->status.state);
+    status = switchover_here (takeover->socket, &takeover->status.state);
   return status;
 }
 
@@ -542,7 +541,7 @@ find_problems (const struct takeover *takeover)
     return found;
   }
   for (uint64_t until_ms = clock_ms () + PROBLEM_MS;; run_sleep_ms (POLL_MS)) {
-    AUTO (node_status, status) = ask_status_quietly_typed (takeover->socket);
+    AUTO (node_status, status) = ask_status_quietly (takeover->socket);
     CLEANUP_FINDINGS struct findings all = status.exists
       ? node_findings_list (&status)
       : (struct findings){ NULL };
@@ -678,7 +677,7 @@ takeover_refresh (const struct takeover_request *request,
   complain_collect (true);
   if ((status = begin (&takeover)) == EXIT_OK)
     status = update (&takeover, false);
-  CLEANUP_FREE char *error = complain_take_typed ();
+  CLEANUP_FREE char *error = complain_take ();
   complain_collect (false);
   if (!takeover.status.exists)
     status = EXIT_OK;

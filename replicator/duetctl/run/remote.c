@@ -389,31 +389,31 @@ start_there (const char *peer_via, const struct conf_node *node,
 }
 
 bool
-remote_ask_typed (const char *peer_via, const struct conf_node *node,
-                  const char *const *words, struct schema_ref answer)
+remote_ask (const char *peer_via, const struct conf_node *node,
+            const char *const *words, struct schema_ref answer)
 {
-  return remote_send_end_typed (start_there (peer_via, node, words, "", false),
-                                answer);
+  return remote_send_end (start_there (peer_via, node, words, "", false),
+                          answer);
 }
 
 bool
-remote_ask_quietly_typed (const char *peer_via, const struct conf_node *node,
-                          const char *const *words, struct schema_ref answer)
+remote_ask_quietly (const char *peer_via, const struct conf_node *node,
+                    const char *const *words, struct schema_ref answer)
 {
-  return remote_send_end_typed (start_there (peer_via, node, words, "", true),
-                                answer);
+  return remote_send_end (start_there (peer_via, node, words, "", true),
+                          answer);
 }
 
 bool
-remote_send_typed (const char *peer_via, const struct conf_node *node,
-                   const char *const *words, struct schema_ref input,
-                   struct schema_ref answer)
+remote_send (const char *peer_via, const struct conf_node *node,
+             const char *const *words, struct schema_ref input,
+             struct schema_ref answer)
 {
   CLEANUP_FREE char *text = schema_dump (input);
 
   if (text != NULL)
-    return remote_send_end_typed (
-      remote_send_start (peer_via, node, words, text), answer);
+    return remote_send_end (remote_send_start (peer_via, node, words, text),
+                            answer);
   complain ("the request to %s cannot be encoded.", node->name);
   return schema_read (answer, NULL);
 }
@@ -429,7 +429,7 @@ remote_read_input (struct schema_ref input)
 
 /* Login scripts can print anything before the answer. */
 bool
-remote_send_end_typed (struct run_capture call, struct schema_ref answer)
+remote_send_end (struct run_capture call, struct schema_ref answer)
 {
   CLEANUP_FREE char *text = run_capture_end (call);
 
@@ -443,55 +443,11 @@ remote_send_end_typed (struct run_capture call, struct schema_ref answer)
   return schema_read_last (answer, text);
 }
 
-static json_t *
-ask_there (const char *peer_via, const struct conf_node *node,
-           const char *const *words, const char *input, bool is_quiet)
-{
-  return remote_send_end (start_there (peer_via, node, words, input, is_quiet));
-}
-
-json_t *
-remote_ask (const char *peer_via, const struct conf_node *node,
-            const char *const *words)
-{
-  return ask_there (peer_via, node, words, "", false);
-}
-
-json_t *
-remote_ask_quietly (const char *peer_via, const struct conf_node *node,
-                    const char *const *words)
-{
-  return ask_there (peer_via, node, words, "", true);
-}
-
-json_t *
-remote_send (const char *peer_via, const struct conf_node *node,
-             const char *const *words, const json_t *input)
-{
-  CLEANUP_FREE char *text = json_dumps (input, JSON_COMPACT);
-
-  if (text != NULL)
-    return ask_there (peer_via, node, words, text, false);
-  return fail_with (NULL, "the request to %s cannot be encoded.", node->name);
-}
-
 struct run_capture
 remote_send_start (const char *peer_via, const struct conf_node *node,
                    const char *const *words, const char *input)
 {
   return start_there (peer_via, node, words, input, false);
-}
-
-json_t *
-remote_send_end (struct run_capture call)
-{
-  static const struct schema raw = { .kind = SCHEMA_RAW,
-                                     .size = sizeof (char *) };
-  CLEANUP_FREE char *text = NULL;
-  const struct schema_ref answer = { &raw, &text };
-
-  remote_send_end_typed (call, answer);
-  return schema_render (answer);
 }
 
 pid_t
@@ -607,20 +563,12 @@ remote_script_start (const struct remote_target *target, const char *script,
 }
 
 char *
-remote_script_end_typed (struct run_capture script)
+remote_script_end (struct run_capture script)
 {
   CLEANUP_FREE char *text = run_capture_end (script);
   const char *begin = text != NULL ? strstr (text, BEGIN) : NULL;
 
   return begin != NULL ? lists_copy_text (begin + strlen (BEGIN)) : NULL;
-}
-
-json_t *
-remote_script_end (struct run_capture script)
-{
-  CLEANUP_FREE char *text = remote_script_end_typed (script);
-
-  return json_string (text);
 }
 
 pid_t

@@ -65,41 +65,27 @@ int remote_run_quietly (const char *peer_via, const struct conf_node *node,
                         const char *const *words);
 /* Like remote_run, but parses the output.  Returns false if there is no ANSWER.
  */
-bool remote_ask_typed (const char *peer_via, const struct conf_node *node,
-                       const char *const *words, struct schema_ref answer);
+bool remote_ask (const char *peer_via, const struct conf_node *node,
+                 const char *const *words, struct schema_ref answer);
 /* The same, but discards error messages. */
-bool remote_ask_quietly_typed (const char *peer_via,
-                               const struct conf_node *node,
-                               const char *const *words,
-                               struct schema_ref answer);
+bool remote_ask_quietly (const char *peer_via, const struct conf_node *node,
+                         const char *const *words, struct schema_ref answer);
 /* The same with the time limit of remote_run.  INPUT is sent as standard input,
  * so it may contain secrets.
  */
-bool remote_send_typed (const char *peer_via, const struct conf_node *node,
-                        const char *const *words, struct schema_ref input,
-                        struct schema_ref answer);
-bool remote_send_end_typed (struct run_capture call, struct schema_ref answer);
+bool remote_send (const char *peer_via, const struct conf_node *node,
+                  const char *const *words, struct schema_ref input,
+                  struct schema_ref answer);
 /* Reads what remote_send has sent to this process.  Returns false if that is no
  * JSON.
  */
 bool remote_read_input (struct schema_ref input);
-/* Like remote_run, but returns the output as JSON, or NULL after an error. */
-json_t *remote_ask (const char *peer_via, const struct conf_node *node,
-                    const char *const *words);
-/* Like remote_ask, but discards error messages. */
-json_t *remote_ask_quietly (const char *peer_via, const struct conf_node *node,
-                            const char *const *words);
-/* Like remote_ask, with the time limit of remote_run.  INPUT is sent
- * as standard input, so it may contain secrets.
- */
-json_t *remote_send (const char *peer_via, const struct conf_node *node,
-                     const char *const *words, const json_t *input);
 /* The two halves of remote_send, for calls that run at the same time. */
 struct run_capture remote_send_start (const char *peer_via,
                                       const struct conf_node *node,
                                       const char *const *words,
                                       const char *input);
-json_t *remote_send_end (struct run_capture call);
+bool remote_send_end (struct run_capture call, struct schema_ref answer);
 /* Like run_start, for duetctl on NODE. */
 pid_t remote_start_node (const char *peer_via, const struct conf_node *node,
                          const char *const *words, int socket);
@@ -148,11 +134,7 @@ struct run_capture remote_script_start (const struct remote_target *target,
                                         uint64_t limit_ms);
 /* Returns its printable output, which the caller frees, or NULL after an error.
  */
-char *remote_script_end_typed (struct run_capture script);
-#define remote_script_typed(...) \
-  remote_script_end_typed (remote_script_start (__VA_ARGS__))
-/* Returns its output as a JSON string, or NULL after an error. */
-json_t *remote_script_end (struct run_capture script);
+char *remote_script_end (struct run_capture script);
 #define remote_script(...) remote_script_end (remote_script_start (__VA_ARGS__))
 /* Like run_start, for "bash -c WORDS" on another machine. */
 pid_t remote_start_bash (const struct remote_target *target,

@@ -383,20 +383,6 @@ run_capture (const char *const *words, const char *input, bool is_quiet,
   return run_capture_end (run_capture_start (words, input, is_quiet, limit_ms));
 }
 
-json_t *
-run_for_json_limited (const char *const *words, uint64_t limit_ms)
-{
-  CLEANUP_FREE char *text = run_capture (words, "", false, limit_ms);
-
-  return text != NULL ? json_loads (text, JSON_DECODE_ANY, NULL) : NULL;
-}
-
-json_t *
-run_for_json (const char *const *words)
-{
-  return run_for_json_limited (words, 0);
-}
-
 bool
 run_for_struct (const char *const *words, uint64_t limit_ms,
                 struct schema_ref output)
@@ -407,18 +393,9 @@ run_for_struct (const char *const *words, uint64_t limit_ms,
 }
 
 char *
-run_for_text_typed (const char *const *words, const char *input,
-                    uint64_t limit_ms)
-{
-  CLEANUP_FREE char *text = run_capture (words, input, false, limit_ms);
-
-  return lists_copy_text (text);
-}
-
-json_t *
 run_for_text (const char *const *words, const char *input, uint64_t limit_ms)
 {
   CLEANUP_FREE char *text = run_capture (words, input, false, limit_ms);
 
-  return text != NULL ? text_json (text) : NULL;
+  return lists_copy_text (text);
 }

@@ -5,7 +5,6 @@
 #ifndef DUET_DUETCTL_RUN_H
 #define DUET_DUETCTL_RUN_H
 
-#include <jansson.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -50,9 +49,6 @@ int run_with_input (const char *const *words, int input, uint64_t limit_ms);
  * id, or -1 after printing an error.
  */
 pid_t run_start (const char *const *words, int socket, int errors);
-/* Run a program and parse its output as JSON.  Return NULL after an error. */
-json_t *run_for_json (const char *const *words);
-json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);
 /* Runs a program, and parses its OUTPUT.  A LIMIT_MS of 0 is none.  Returns false
  * if it has failed, or has printed no JSON.
  */
@@ -73,12 +69,9 @@ struct run_capture run_capture_start (const char *const *words,
                                       const char *input, bool is_quiet,
                                       uint64_t limit_ms);
 char *run_capture_end (struct run_capture capture);
-/* Like run_capture, but returns a JSON string. */
-json_t *run_for_text (const char *const *words, const char *input,
-                      uint64_t limit_ms);
 /* Like run_capture, but the output is made printable. */
-char *run_for_text_typed (const char *const *words, const char *input,
-                          uint64_t limit_ms);
+char *run_for_text (const char *const *words, const char *input,
+                    uint64_t limit_ms);
 
 /* From now on, ctrl-C, SIGTERM and SIGHUP end the child process, but not
  * duetctl.

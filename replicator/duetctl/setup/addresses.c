@@ -165,8 +165,8 @@ answers_at (const struct apply *apply, const struct record_host *host,
 
   if (!reach_is_open (address, reach_ssh_port (host)))
     return false;
-  CLEANUP_FREE char *id = remote_script_typed (&target, "cat /etc/duet/host.id",
-                                               WORDS (NULL), LOGIN_MS);
+  CLEANUP_FREE char *id = remote_script (&target, "cat /etc/duet/host.id",
+                                         WORDS (NULL), LOGIN_MS);
 
   return id != NULL && strtoull (id, NULL, 16) == host->id;
 }

@@ -170,8 +170,7 @@ pair_text_create (const struct setup *setup)
   CLEANUP_FREE char *text = pair_text_edit (setup, setup->pair, setup->text);
 
   /* The record of an earlier pair would count again beside the new file. */
-  return files_save_typed (files_text ("%s/" RECORD_FILE, conf_folder ()),
-                           NO_STRUCT) &&
+  return files_delete (files_text ("%s/" RECORD_FILE, conf_folder ())) &&
     create_key ("pair.psk") && create_key ("pair.nbd.psk") &&
     conf_files_write (setup->path, text);
 }

@@ -25,8 +25,7 @@ output_of (const struct setup *setup, size_t i, struct step step)
   CLEANUP_FREE char *input = format_text ("%s%s", script,
                                           step.input != NULL ? step.input : "");
 
-  return remote_script_typed (&setup->change.targets[i], input, step.words,
-                              STEP_MS);
+  return remote_script (&setup->change.targets[i], input, step.words, STEP_MS);
 }
 
 static bool
@@ -55,8 +54,8 @@ static bool
 check_destination (const struct setup *setup, size_t i)
 {
   const struct remote_target *target = &setup->change.targets[i];
-  CLEANUP_FREE char *output = remote_script_typed (target, "id -u",
-                                                   WORDS (NULL), STEP_MS);
+  CLEANUP_FREE char *output = remote_script (target, "id -u", WORDS (NULL),
+                                             STEP_MS);
 
   if (output != NULL && strcmp (output, "0\n") == 0)
     return true;

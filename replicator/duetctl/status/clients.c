@@ -93,8 +93,7 @@ add_this_host (struct clients *clients, const struct client_query *query)
 {
   char name[CONF_HOST] = "this host";
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
-  AUTO (node_status, node) = volume_ask_status_typed (query->volume,
-                                                      query->conf);
+  AUTO (node_status, node) = volume_ask_status (query->volume, query->conf);
   struct clients_of_host host = {
     .host = lists_copy_text (me != -1 ? query->conf->nodes[me].name : name),
     .holder = node.holder.exists ? lists_copy_text (node.holder.host) : NULL,
@@ -118,9 +117,9 @@ clients_ask_host (struct clients *clients, const char *volume, const char *via,
   AUTO (clients, answer) = {};
   struct clients_of_host host = {};
   bool answers = via != NULL &&
-    remote_ask_quietly_typed (via, node,
-                              WORDS ("clients", volume, "--second", "--json"),
-                              AS (clients, &answer));
+    remote_ask_quietly (via, node,
+                        WORDS ("clients", volume, "--second", "--json"),
+                        AS (clients, &answer));
 
   if (answer.count > 0) {
     host = answer.at[0];

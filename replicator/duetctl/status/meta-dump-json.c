@@ -3,6 +3,7 @@
  * meta-dump-json.c: what "duetctl dump-meta --json" prints.
  */
 #include "base/json-values.h"
+#include "base/schema-json.h"
 #include "meta-dump.h"
 
 static json_t *

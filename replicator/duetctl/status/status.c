@@ -388,7 +388,7 @@ status_watch (const char *path, uint64_t times)
     if (i > 0)
       run_sleep_ms (WATCH_MS);
 
-    AUTO (node_status, status) = ask_status_quietly_typed (path);
+    AUTO (node_status, status) = ask_status_quietly (path);
     CLEANUP_FREE char *table = table_text (path, &status);
 
     if (table != NULL && terminal)

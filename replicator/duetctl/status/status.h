@@ -8,10 +8,6 @@
 #include "duetctl/output/output.h"
 #include "health/rows.h"
 
-#define SIZE_IF_KNOWN(object, key)                                         \
-  (json_is_integer (json_object_get (object, key)) ? SIZE_AT (object, key) \
-                                                   : "-")
-
 void status_show (FILE *out, const struct node_status *status);
 /* Shows the status twice a second.  Stops after TIMES updates, or runs until
  * interrupted if TIMES is 0.  Returns the exit status.

@@ -171,16 +171,15 @@ await_peer (const struct creation *creation)
   const char *name = creation->request->name;
   bool own_limit = creation->request->timeout_ms != 0;
   AUTO (node_status,
-        status) = AWAIT_typed (.volume = name, .is_over = await_current,
-                               .limit_ms = own_limit ? AWAIT_NO_LIMIT
-                                                     : SERVE_MS,
-                               .obeys_timeout = true);
+        status) = AWAIT (.volume = name, .is_over = await_current,
+                         .limit_ms = own_limit ? AWAIT_NO_LIMIT : SERVE_MS,
+                         .obeys_timeout = true);
   bool ready = await_current (&status.state);
 
   if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
     create_use_once (name);
     node_status_clear (&status);
-    status = volume_ask_status_typed (name, NULL);
+    status = volume_ask_status (name, NULL);
   }
   if (ready && !creation->alone)
     printf ("%s: %s: %s\n", name, format_or_dash (status.state_name),
@@ -345,8 +344,7 @@ write_task (const struct creation *creation)
   if (task.from != NULL && !g_utf8_validate (task.from, -1, NULL))
     return fail_with (false, "--from=%s: its path is not in UTF-8.  Rename it.",
                       request->from);
-  return task_write_typed (request->name, TASK_CREATE,
-                           AS (task_creation, &task));
+  return task_write (request->name, TASK_CREATE, AS (task_creation, &task));
 }
 
 /* Deletes what this command has created on this node, except its task file.
@@ -361,7 +359,7 @@ undo_creation (const struct creation *creation)
 
   if (units_stop (name) &&
       (creation->keeps_data || delete_data (name, creation->file)) &&
-      files_save_typed (creation->path, NO_STRUCT))
+      files_delete (creation->path))
     return true;
   return fail_with (false,
                     "%s: the incomplete volume is still there.  To cancel it: "

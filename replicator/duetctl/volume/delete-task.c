@@ -138,7 +138,7 @@ carry_out_here (const char *name, struct task_deletion *task)
 
   task->is_here = false;
   return status != EXIT_OK ||
-      task_write_typed (name, TASK_DELETE, AS (task_deletion, task))
+      task_write (name, TASK_DELETE, AS (task_deletion, task))
     ? status
     : EXIT_REFUSED;
 }
@@ -209,6 +209,5 @@ delete_plan_on_peer (const struct creation *creation, const char *id)
     .checks_clients = true,
   };
 
-  return task_write_typed (request->name, TASK_DELETE,
-                           AS (task_deletion, &task));
+  return task_write (request->name, TASK_DELETE, AS (task_deletion, &task));
 }

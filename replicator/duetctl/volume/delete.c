@@ -31,8 +31,7 @@ show_volume (const struct volume_request *request,
              const struct client_query *clients)
 {
   CLEANUP_FREE char *file = volume_file (request->name, clients->conf);
-  AUTO (node_status, status) = volume_ask_status_typed (request->name,
-                                                        clients->conf);
+  AUTO (node_status, status) = volume_ask_status (request->name, clients->conf);
 
   if (status.exists)
     printf ("%s: %s, %s\n", request->name, SIZE_OF (status.size_bytes),
@@ -167,8 +166,7 @@ delete_from_host (const char *name, const char *file, bool *with_data)
       (!delete_copy (conf, file) || !delete_default_proxy_state (name) ||
        !delete_proxy_state (conf_value (conf, "proxy-state"))))
     return false;
-  if ((path != NULL && !files_save_typed (path, NO_STRUCT)) ||
-      !metadata_forget (name))
+  if ((path != NULL && !files_delete (path)) || !metadata_forget (name))
     return false;
   task_end (name, TASK_CREATE);
   return true;
@@ -191,7 +189,7 @@ static bool
 may_name_place (const char *name)
 {
   CLEANUP_FREE char *path = conf_path (name);
-  CLEANUP_FREE char *text = conf_files_text_typed (path);
+  CLEANUP_FREE char *text = conf_files_text (path);
 
   return text == NULL || strstr (text, "in-pool") != NULL ||
     strstr (text, "file=") != NULL || strstr (text, "meta=") != NULL;
@@ -301,7 +299,7 @@ delete_first (const struct volume_request *request,
 
   notice_begin (&notice);
   if (task.exists &&
-      task_write_typed (request->name, TASK_DELETE, AS (task_deletion, &task)))
+      task_write (request->name, TASK_DELETE, AS (task_deletion, &task)))
     status = delete_carry_out (request->name, &task, answer == PEER_AWAY);
   notice_end (&notice, status == EXIT_OK);
   if (status == EXIT_OK && peer != NULL && task.peer.via == NULL)

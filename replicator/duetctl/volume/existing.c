@@ -150,7 +150,7 @@ existing_find_volume (const struct creation *creation)
 static bool
 is_in_charge (const char *name, const struct volume_conf *conf)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (name, conf);
+  AUTO (node_status, status) = volume_ask_status (name, conf);
 
   return status.state.is_in_charge;
 }

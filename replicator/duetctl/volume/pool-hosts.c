@@ -48,8 +48,8 @@ pool_hosts_check_up (const struct volume_conf *pair, const char *via)
 {
   volume_foreach_other (node, pair) {
     struct remote_target target = { .via = via, .node = node };
-    CLEANUP_FREE char *output = remote_script_typed (&target, "echo \"$1\"",
-                                                     WORDS ("up"), QUERY_MS);
+    CLEANUP_FREE char *output = remote_script (&target, "echo \"$1\"",
+                                               WORDS ("up"), QUERY_MS);
 
     if (output == NULL || output[0] == '\0')
       return fail_with (false,
@@ -71,7 +71,7 @@ is_mounted_on (const struct volume_conf *pair, const struct conf_node *node,
     return false;
   if (node - pair->nodes == conf_this_node (pair, host))
     return pools_is_mount_point (path);
-  CLEANUP_FREE char *output = remote_script_typed (
+  CLEANUP_FREE char *output = remote_script (
     &target, "[ -L \"$1\" ] || ! mountpoint -q \"$1\" || echo mounted",
     WORDS (path), QUERY_MS);
 
@@ -147,7 +147,7 @@ pool_hosts_check_unused (const struct volume_conf *pair,
   if (!pools_mount_point (pair, pool, old) ||
       (pools_mount_point (next, pool, new) && strcmp (old, new) == 0))
     return true;
-  AUTO (strings, files) = files_glob_typed (
+  AUTO (strings, files) = files_glob (
     files_text ("%s/*", pools_data_folder (pair, pool, new)));
 
   if (files.count == 0 && !has_copy_in (pool))

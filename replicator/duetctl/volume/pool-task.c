@@ -63,7 +63,7 @@ resume (void)
   CLEANUP_CONF struct volume_conf *pair = NULL;
   int status;
 
-  if (!task_read_typed (PAIR_NAME, TASK_POOL, AS (pool_task, &task)))
+  if (!task_read (PAIR_NAME, TASK_POOL, AS (pool_task, &task)))
     return EXIT_OK;
   pair = conf_files_read_pair ();
   status = pair != NULL ? match_peer (pair, &task) : EXIT_REFUSED;
@@ -114,7 +114,7 @@ change_peer (const struct volume_conf *pair, const char *pool,
   int status = resume ();
 
   if (status != PEER_LOST)
-    status = task_write_typed (PAIR_NAME, TASK_POOL, AS (pool_task, &task))
+    status = task_write (PAIR_NAME, TASK_POOL, AS (pool_task, &task))
       ? run_on_others (pair, peer_via, words, &host)
       : EXIT_REFUSED;
   /* In a cluster, the task undoes the change on the hosts before that one. */

@@ -169,7 +169,7 @@ check_here (const struct volume_request *request,
 static bool
 write_task (const char *name, const struct task_rename *task)
 {
-  return task_write_typed (name, TASK_RENAME, AS (task_rename, task));
+  return task_write (name, TASK_RENAME, AS (task_rename, task));
 }
 
 /* A node that is enabled and fails to start has a problem of its own. */
@@ -247,7 +247,7 @@ undo (const char *name, struct task_rename *task, bool on_peer)
 int
 rename_undo (const char *name, bool on_peer)
 {
-  AUTO (strings, names) = task_list_typed (TASK_RENAME);
+  AUTO (strings, names) = task_list (TASK_RENAME);
   int status = EXIT_OK;
 
   vector_foreach (one, names) {
@@ -391,7 +391,7 @@ rename_both (const struct volume_request *request,
 static bool
 has_two_copies (const char *name)
 {
-  AUTO (node_status, status) = volume_ask_status_typed (name, NULL);
+  AUTO (node_status, status) = volume_ask_status (name, NULL);
 
   return await_two_copies (&status.state);
 }
@@ -419,9 +419,9 @@ rename_checked (const struct volume_request *request,
     status = rename_there (request, peer);
   /* Until the nodes have reconnected, the volume would count as degraded. */
   if (status == EXIT_OK && was_healthy) {
-    struct node_status last = AWAIT_typed (.volume = request->new_name,
-                                           .is_over = await_two_copies,
-                                           .limit_ms = CONNECT_MS);
+    struct node_status last = AWAIT (.volume = request->new_name,
+                                     .is_over = await_two_copies,
+                                     .limit_ms = CONNECT_MS);
 
     node_status_clear (&last);
   }

@@ -106,7 +106,7 @@ bool
 take_is_needed (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  AUTO (node_status, node) = find_node_status_typed (volume);
+  AUTO (node_status, node) = find_node_status (volume);
 
   /* Without CONF, take_ask reports the error. */
   return conf == NULL ||
@@ -118,7 +118,7 @@ void
 take_release_if_held (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  AUTO (node_status, status) = conf != NULL ? find_node_status_typed (volume)
+  AUTO (node_status, status) = conf != NULL ? find_node_status (volume)
                                             : node_status_none ();
   struct export_description holder;
 
@@ -149,13 +149,13 @@ take_is_abandoned (const char *volume, const char *other_host)
     return false;
 
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  AUTO (node_status, status) = volume_ask_status_typed (volume, NULL);
+  AUTO (node_status, status) = volume_ask_status (volume, NULL);
   CLEANUP_FREE char *socket = volume_control (volume, conf);
 
   /* In a cluster, a third host may use the volume. */
   if (conf_is_cluster (conf))
     return false;
-  present_confirm_typed (socket, &status, &(int){ 0 });
+  present_confirm (socket, &status, &(int){ 0 });
   return status.exists && !status.state.is_connected &&
     clients_count_here (volume) == 0;
 }

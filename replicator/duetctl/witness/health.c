@@ -65,8 +65,7 @@ health_check_host (const struct volume_conf *pair)
     return false;
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
-    AUTO (node_status, status) = volume_ask_status_typed (volume->name,
-                                                          volume->conf);
+    AUTO (node_status, status) = volume_ask_status (volume->name, volume->conf);
 
     good &= check_node (pair, volume->name, &status);
   }

@@ -4,6 +4,8 @@
  */
 #include "etcd-structs.h"
 
+#include "base/schema-json.h"
+
 static bool
 take_answer (struct schema_ref answer, json_t *json)
 {

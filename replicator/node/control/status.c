@@ -399,7 +399,8 @@ values_json (const struct engine_status *status)
 {
   const struct core_view *view = &status->view;
   const struct gen_record *record = &view->record;
-  AUTO (mirror_rows, mirrors) = mirrors_of_volume (record->volume, status->names.volume);
+  AUTO (mirror_rows, mirrors) = mirrors_of_volume (record->volume,
+                                                   status->names.volume);
 
   return json_pack (
     "{s:s, s:b,"

@@ -18,6 +18,7 @@
 #include "page.h"
 #include "control/status.h"
 #include "version.h"
+#include "base/schema-json.h"
 #include "health/cluster-view.h"
 #include "health/list-metrics.h"
 #include "health/world-file.h"
@@ -223,9 +224,11 @@ put_mirror_values (struct metrics *m, const json_t *mirrors, const char *key,
 static json_t *
 load_host_problems (void)
 {
-  json_auto_t *file = world_file_read ();
+  AUTO (saved_monitor, monitor) = {};
 
-  return json_incref (world_file_monitor (file).problems);
+  world_file_load (WORLD_MONITOR, AS (saved_monitor, &monitor));
+  return monitor.exists ? schema_render (AS (findings, &monitor.problems))
+                        : NULL;
 }
 
 static void
@@ -388,7 +391,8 @@ say_volumes (struct http_answer *answer, int stop)
 {
   char error[CONF_ERROR] = "out of memory";
   CLEANUP_ROWS struct volume_rows rows = cluster_view_list (stop, error);
-  json_t *list = rows_json (&rows);
+  json_t *list = rows.at != NULL ? schema_render (AS (volume_rows, &rows))
+                                 : NULL;
 
   http_json (answer, list != NULL ? list : json_pack ("{s:s}", "error", error));
 }

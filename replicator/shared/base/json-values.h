@@ -12,16 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "id-text.h"
 #include "textfile.h"
-
-enum { ID_TEXT = 17 }; /* 16 digits and a zero byte */
-
-static inline const char *
-id_text (uint64_t id, char text[ID_TEXT])
-{
-  snprintf (text, ID_TEXT, "%016" PRIx64, id);
-  return text;
-}
 
 static inline json_t *
 id_json (uint64_t id)

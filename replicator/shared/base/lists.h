@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "id-text.h"
 #include "schema.h"
 
 struct pair {

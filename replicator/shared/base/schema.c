@@ -2,7 +2,7 @@
 /*
  * schema.c: walks a table of schema.h, to parse, render or free a struct.
  */
-#include "schema.h"
+#include "schema-json.h"
 
 #include <limits.h>
 
@@ -284,6 +284,12 @@ schema_read (struct schema_ref to, const char *text)
 }
 
 bool
+schema_read_valid (struct schema_ref to, const char *text)
+{
+  return schema_take (to, load (text));
+}
+
+bool
 schema_read_file (struct schema_ref to, const char *path)
 {
   json_auto_t *json = json_load_file (path, 0, NULL);
@@ -316,17 +322,6 @@ void
 schema_copy (struct schema_ref to, struct schema_ref from)
 {
   schema_take (to, schema_render (from));
-}
-
-char *
-schema_take_text (json_t *json)
-{
-  char *text = json_is_string (json)
-    ? checked (strdup (json_string_value (json)))
-    : NULL;
-
-  json_decref (json);
-  return text;
 }
 
 /* -------------------------------------------------------------- rendering */

@@ -11,7 +11,6 @@
 #ifndef DUET_SCHEMA_H
 #define DUET_SCHEMA_H
 
-#include <jansson.h>
 #include <stdint.h>
 
 #include "vector.h"
@@ -39,13 +38,7 @@ enum schema_kind {
    */
   SCHEMA_MAP,
   SCHEMA_POINTER, /* to an item on the heap */
-  SCHEMA_CUSTOM,  /* see struct schema_codec */
-};
-
-struct schema_codec {
-  void (*parse) (void *at, const json_t *json);
-  json_t *(*render) (const void *at);
-  void (*clear) (void *at);
+  SCHEMA_CUSTOM,  /* see schema-json.h */
 };
 
 struct schema {
@@ -86,28 +79,22 @@ struct schema_ref {
     (void *) (true ? (pointer) : (const struct name *) NULL) })
 #define NO_STRUCT ((struct schema_ref){ NULL, NULL })
 
-/* These two replace the fields of TO, which is zeroed or owns its content.
- * JSON may be NULL.  The result tells whether it is valid.  schema_take also
- * frees JSON.
- */
-bool schema_parse (struct schema_ref to, const json_t *json);
-bool schema_take (struct schema_ref to, json_t *json);
-/* Parses a message into both structs.  Returns false if it is no JSON. */
-bool schema_load (struct schema_ref to, struct schema_ref also,
-                  const char *text, size_t length);
-/* Like schema_parse, for TEXT, which may be NULL.  Returns false only if that is
- * no JSON.
+/* These replace the fields of TO, which is zeroed or owns its content.  TEXT may be
+ * NULL.  schema_read returns false if it is no JSON, and schema_read_valid also
+ * if the table finds it invalid.
  */
 bool schema_read (struct schema_ref to, const char *text);
-/* The same for the content of a file. */
+bool schema_read_valid (struct schema_ref to, const char *text);
+/* Like schema_read, for a message that goes into both structs. */
+bool schema_load (struct schema_ref to, struct schema_ref also,
+                  const char *text, size_t length);
+/* Like schema_read, for the content of a file. */
 bool schema_read_file (struct schema_ref to, const char *path);
 /* The same for the last object, array or "false" among other TEXT. */
 bool schema_read_last (struct schema_ref to, const char *text);
 /* Replaces TO by a copy of FROM, or by the fields that have the same keys. */
 void schema_copy (struct schema_ref to, struct schema_ref from);
-/* Returns NULL for an object that does not exist. */
-json_t *schema_render (struct schema_ref from);
-/* The same as compact text, which the caller frees. */
+/* Returns compact text, which the caller frees; NULL if the object does not exist. */
 char *schema_dump (struct schema_ref from);
 /* The same for people, with lines that INDENT spaces begin. */
 char *schema_dump_lines (struct schema_ref from, unsigned indent);
@@ -115,23 +102,14 @@ size_t schema_dump_size (struct schema_ref from);
 bool schema_equal (struct schema_ref a, struct schema_ref b);
 /* Frees and zeroes the fields that the table names. */
 void schema_clear (struct schema_ref ref);
-/* Frees JSON, and returns a copy of its text, or NULL if it is no string. */
-char *schema_take_text (json_t *json);
 
 /* Declares the table of struct NAME, and these functions:
  *
- *   NAME_take (JSON)     parses and frees JSON, and returns the struct
  *   NAME_set (TO, FROM)  replaces *TO by a copy of *FROM
  *   NAME_clear (AT)      frees the content
  */
 #define SCHEMA_DECLARE(name)                                               \
   extern const struct schema name##_schema;                                \
-  [[maybe_unused]] static inline struct name name##_take (json_t *json)    \
-  {                                                                        \
-    struct name value = {};                                                \
-    schema_take (AS (name, &value), json);                                 \
-    return value;                                                          \
-  }                                                                        \
   [[maybe_unused]] static inline void name##_set (struct name *to,         \
                                                   const struct name *from) \
   {                                                                        \

@@ -1,95 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * cluster-view.c: builds and parses the parts of a view.
+ * cluster-view.c: builds and reads a saved view.
  */
 #include "cluster-view.h"
 
+#include <time.h>
+
 #include "base/clock.h"
 #include "base/host-names.h"
-#include "base/json-lists.h"
-#include "listed.h"
 #include "world-file.h"
-
-struct cluster_view
-cluster_view_of (const json_t *view)
-{
-  return (struct cluster_view){
-    .volumes = json_object_get (view, "volumes"),
-    .nodes = json_object_get (view, "nodes"),
-    .systems = json_object_get (view, "systems"),
-    .hosts = json_object_get (view, "hosts"),
-    .jobs = json_object_get (view, "jobs"),
-    .pools = json_object_get (view, "pools"),
-    .spares = json_object_get (view, "spares"),
-    .problems = json_object_get (view, "problems"),
-    .monitor = json_object_get (view, "monitor"),
-    .mails_elsewhere = is_true (view, "mails_elsewhere"),
-  };
-}
-
-static void
-copy_keys (json_t *to, const json_t *from)
-{
-  static const char *const keys[] = { "state",     "size_bytes", "used_bytes",
-                                      "served_by", "holder",     "healthy",
-                                      "problem",   "problems",   "serving",
-                                      "ready",     "available" };
-
-  for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-    json_object_set (to, keys[i], json_object_get (from, keys[i]));
-}
-
-void
-cluster_view_copy_keys (json_t *to, const json_t *from)
-{
-  copy_keys (to, from);
-  json_object_set_new (to, "reported_s", json_integer (time (NULL)));
-}
-
-void
-cluster_view_add_node (json_t *view, const char *volume, const char *host,
-                       const json_t *report)
-{
-  if (report == NULL)
-    return;
-  json_t *nodes = child_at (child_at (view, "nodes", json_object ()), volume,
-                            json_object ());
-  json_t *node = child_at (nodes, host, json_object ());
-
-  copy_keys (node, report);
-  json_object_set (node, "bytes", json_object_get (report, "bytes"));
-}
-
-void
-cluster_view_add_system (json_t *view, const char *host, const json_t *report)
-{
-  if (report == NULL)
-    return;
-  json_t *system = json_pack ("{s:s}", "version", text_at (report, "version"));
-
-  json_object_set (system, "load", json_object_get (report, "load"));
-  if (has_key (report, "time_s"))
-    json_object_set_new (
-      system, "clock_offset_s",
-      json_integer ((json_int_t) number_at (report, "time_s") - time (NULL)));
-  json_object_set_new (child_at (view, "systems", json_object ()), host,
-                       system);
-}
-
-uint64_t
-cluster_view_stamp (json_t *view, const json_t *before, const char *host,
-                    uint64_t stamp)
-{
-  const json_t *last = json_object_get (cluster_view_of (before).systems, host);
-  json_t *system = json_object_get (cluster_view_of (view).systems, host);
-  uint64_t seen_ms = stamp != 0 && number_at (last, "stamp") == stamp
-    ? number_at (last, "seen_ms")
-    : clock_ms ();
-
-  set_number (system, "stamp", stamp);
-  set_number (system, "seen_ms", seen_ms);
-  return seen_ms;
-}
 
 /* ----------------------------------------------------------------- building */
 
@@ -103,9 +22,9 @@ new_copy (const char *key, const struct copy_facts *facts)
 }
 
 void
-cluster_view_add_node_typed (struct saved_view *view, const char *volume,
-                             const char *host, const struct copy_facts *facts,
-                             uint64_t bytes)
+cluster_view_add_node (struct saved_view *view, const char *volume,
+                       const char *host, const struct copy_facts *facts,
+                       uint64_t bytes)
 {
   struct view_copy copy = new_copy (host, facts);
 
@@ -140,9 +59,9 @@ cluster_view_add_pools (struct saved_view *view, const char *host,
 }
 
 struct view_system *
-cluster_view_add_system_typed (struct saved_view *view, const char *host,
-                               const char *version,
-                               const struct guest_load *load, uint64_t time_s)
+cluster_view_add_system (struct saved_view *view, const char *host,
+                         const char *version, const struct guest_load *load,
+                         uint64_t time_s)
 {
   struct view_system system = { .host = lists_copy_text (host),
                                 .version = lists_copy_text (version),
@@ -156,8 +75,8 @@ cluster_view_add_system_typed (struct saved_view *view, const char *host,
 }
 
 void
-cluster_view_stamp_typed (struct view_system *system,
-                          const struct saved_view *before, uint64_t stamp)
+cluster_view_stamp (struct view_system *system, const struct saved_view *before,
+                    uint64_t stamp)
 {
   const struct view_system *last = vector_find (before->systems, host,
                                                 system->host);
@@ -222,7 +141,7 @@ cluster_view_list (int stop, char error[CONF_ERROR])
   struct volume_rows rows = rows_ask (&volumes, stop);
   AUTO (saved_view, view) = {};
 
-  world_file_load_typed (WORLD_CLUSTER, AS (saved_view, &view));
+  world_file_load (WORLD_CLUSTER, AS (saved_view, &view));
   cluster_view_complete (&rows, &volumes, &view, NULL);
   volumes_free (&volumes);
   return rows;

@@ -5,17 +5,8 @@
 #ifndef DUET_CLUSTER_VIEW_H
 #define DUET_CLUSTER_VIEW_H
 
-#include "findings-json.h"
 #include "view.h"
 
-/* These parts of a view.  Each is NULL if it is missing. */
-struct cluster_view {
-  json_t *volumes, *nodes, *systems, *hosts, *jobs, *pools, *spares;
-  json_t *problems, *monitor;
-  bool mails_elsewhere;
-};
-
-struct cluster_view cluster_view_of (const json_t *view);
 /* Adds the reports in VIEW to the ROWS of the VOLUMES, and tests their nodes.
  * See rows_add_report and rows_test_nodes.
  */
@@ -27,45 +18,30 @@ void cluster_view_complete (struct volume_rows *rows,
  * message.  STOP is for rows_ask.
  */
 struct volume_rows cluster_view_list (int stop, char error[CONF_ERROR]);
-/* Copies the part of an entry of rows_json that other hosts show, and adds the
- * time.
- */
-void cluster_view_copy_keys (json_t *to, const json_t *from);
-/* Add the REPORT of a node, or of a host, to VIEW.  REPORT may be NULL. */
-void cluster_view_add_node (json_t *view, const char *volume, const char *host,
-                            const json_t *report);
-void cluster_view_add_system (json_t *view, const char *host,
-                              const json_t *report);
-/* Notes that the report of HOST has STAMP, which changes with each report.
- * Returns since when this host has known it, from the view BEFORE.  So an age
- * needs only the clock of this host.
- */
-uint64_t cluster_view_stamp (json_t *view, const json_t *before,
-                             const char *host, uint64_t stamp);
 /* Adds the findings about the cluster.  It is one too if VIEW does not exist. */
 void cluster_view_add_findings (struct findings *findings,
                                 const struct saved_view *view);
 
 /* These add copies of their arguments to VIEW.  BYTES includes the snapshots. */
-void cluster_view_add_node_typed (struct saved_view *view, const char *volume,
-                                  const char *host,
-                                  const struct copy_facts *facts,
-                                  uint64_t bytes);
+void cluster_view_add_node (struct saved_view *view, const char *volume,
+                            const char *host, const struct copy_facts *facts,
+                            uint64_t bytes);
 void cluster_view_add_volume (struct saved_view *view, const char *volume,
                               const struct copy_facts *facts, uint64_t seen_ms);
 void cluster_view_add_pools (struct saved_view *view, const char *host,
                              const struct pool_map *pools);
 /* TIME_S is from the clock of HOST; 0: unknown.  Returns the new item. */
-struct view_system *
-cluster_view_add_system_typed (struct saved_view *view, const char *host,
-                               const char *version,
-                               const struct guest_load *load, uint64_t time_s);
+struct view_system *cluster_view_add_system (struct saved_view *view,
+                                             const char *host,
+                                             const char *version,
+                                             const struct guest_load *load,
+                                             uint64_t time_s);
 /* Notes that the report of a host has STAMP, which changes with each report.  Its
  * "seen_ms" may come from the view BEFORE.  So an age needs only the clock of this
  * host.
  */
-void cluster_view_stamp_typed (struct view_system *system,
-                               const struct saved_view *before, uint64_t stamp);
+void cluster_view_stamp (struct view_system *system,
+                         const struct saved_view *before, uint64_t stamp);
 
 /* Returns the host NAME of pair.conf, or NULL. */
 const struct view_host *cluster_view_find_host (const struct saved_view *view,

@@ -40,8 +40,20 @@ findings_json (const struct findings *findings)
   return list;
 }
 
-struct advice *
-findings_json_parse_advice (const json_t *steps)
+json_t *
+findings_json_of_node (const json_t *status)
+{
+  AUTO (node_status, node) = {};
+
+  schema_parse (AS (node_status, &node), status);
+  CLEANUP_FINDINGS struct findings findings = node_findings_list (&node);
+
+  return findings_json (&findings);
+}
+
+/* A step that only a later release knows is left out; the text has its sentence. */
+static struct advice *
+parse_advice (const json_t *steps)
 {
   struct advice *advice = NULL;
 
@@ -52,12 +64,11 @@ findings_json_parse_advice (const json_t *steps)
   return advice;
 }
 
-void
-findings_json_merge (struct findings *findings, const json_t *list,
-                     const char *host)
+static void
+parse (void *findings, const json_t *list)
 {
   list_foreach (one, list) {
-    CLEANUP_ADVICE struct advice *advice = findings_json_parse_advice (
+    CLEANUP_ADVICE struct advice *advice = parse_advice (
       json_object_get (one, "advice"));
     const struct finding finding = { .kind = text_at (one, "kind"),
                                      .subject = text_at (one, "subject"),
@@ -65,54 +76,9 @@ findings_json_merge (struct findings *findings, const json_t *list,
                                      .advice = advice };
 
     /* The monitor of 0.8 repeats what the cluster's reports have said. */
-    if (is_true (one, "from_view"))
-      continue;
-    if (host != NULL)
-      findings_add_of_host (findings, &finding, host, true);
-    else
+    if (!is_true (one, "from_view"))
       findings_add (findings, &finding, "");
   }
-}
-
-struct findings
-findings_json_parse (const json_t *list)
-{
-  struct findings findings = { NULL };
-
-  findings_json_merge (&findings, list, NULL);
-  return findings;
-}
-
-void
-findings_json_merge_mirrors (struct findings *findings, const json_t *mirrors)
-{
-  AUTO (mirror_rows, rows) = {};
-
-  schema_parse (AS (mirror_rows, &rows), mirrors);
-  node_findings_add_mirrors (findings, rows);
-}
-
-struct findings
-findings_json_parse_node (const json_t *status)
-{
-  AUTO (node_status, node) = {};
-
-  schema_parse (AS (node_status, &node), status);
-  return node_findings_list (&node);
-}
-
-json_t *
-findings_json_of_node (const json_t *status)
-{
-  CLEANUP_FINDINGS struct findings findings = findings_json_parse_node (status);
-
-  return findings_json (&findings);
-}
-
-static void
-parse (void *at, const json_t *json)
-{
-  findings_json_merge (at, json, NULL);
 }
 
 static json_t *

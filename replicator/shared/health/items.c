@@ -65,6 +65,13 @@ SCHEMA_STRUCT (
 SCHEMA_VECTOR (pool_map, MAP, pool_facts);
 SCHEMA_VECTOR (pool_hosts, LIST, pool_facts);
 
+#define SELF pool_row
+static SCHEMA_STRUCT (pool_row, OBJECT, FIELD (name, "pool"),
+                      FIELD (is_of_cluster, "cluster"),
+                      FIELD_OF (pool_hosts, hosts, "hosts", .always = true));
+#undef SELF
+SCHEMA_VECTOR (pool_rows, LIST, pool_row);
+
 enum pool_state
 items_pool_state (const struct pool_facts *pool)
 {

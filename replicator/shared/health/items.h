@@ -68,6 +68,16 @@ SCHEMA_DECLARE (pool_facts);
 SCHEMA_DECLARE (pool_map);
 SCHEMA_DECLARE (pool_hosts);
 
+/* What "duetctl pool list --json" prints. */
+struct pool_row {
+  const char *name;
+  bool is_of_cluster;
+  struct pool_hosts hosts; /* this host is the first one */
+};
+
+VECTOR (pool_rows, struct pool_row);
+SCHEMA_DECLARE (pool_rows);
+
 enum pool_state items_pool_state (const struct pool_facts *pool);
 
 /* In bytes per second. */

@@ -185,7 +185,8 @@ has_file (const struct files *files, const char *file)
     errno != ENOENT;
 }
 
-#define load(to, files, file) schema_read_file (to, path_of (files, file, (char[PATH_MAX]){ "" }))
+#define load(to, files, file) \
+  schema_read_file (to, path_of (files, file, (char[PATH_MAX]){ "" }))
 
 /* Sets files->error, because FILE has no valid content. */
 static void
@@ -408,5 +409,7 @@ mirrors_rows (void)
 struct mirror_rows
 mirrors_of_volume (uint64_t id, const char *name)
 {
-  return name != NULL ? list_matching (id_text (id, (char[ID_TEXT]){ "" }), name) : (struct mirror_rows){};
+  return name != NULL
+    ? list_matching (id_text (id, (char[ID_TEXT]){ "" }), name)
+    : (struct mirror_rows){};
 }

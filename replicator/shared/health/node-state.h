@@ -6,8 +6,6 @@
 #ifndef DUET_NODE_STATE_H
 #define DUET_NODE_STATE_H
 
-#include <jansson.h>
-
 #include "core.h"
 
 /* If the node does not answer, each other field is false or 0.  The states are
@@ -46,10 +44,5 @@ struct node_state {
   uint64_t direct_connections; /* of clients without a proxy */
   uint64_t single_snapshots;   /* on either node, with one copy */
 };
-
-/* STATUS is from a node of any release, or NULL.  It may also be an entry of
- * the list of volumes, or a report of one.  These have only some of the facts.
- */
-struct node_state node_state_of (const json_t *status);
 
 #endif /* DUET_NODE_STATE_H */

@@ -8,10 +8,12 @@
 #define DUET_NODE_STATUS_H
 
 #include "base/lists.h"
-#include "findings-json.h"
+#include "findings.h"
 #include "format/reasons.h"
 #include "mirrors.h"
 #include "node-state.h"
+
+SCHEMA_DECLARE (findings);
 
 struct node_path {
   const char *address;

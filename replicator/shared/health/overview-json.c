@@ -6,6 +6,7 @@
 
 #include "base/json-lists.h"
 #include "cluster-view.h"
+#include "findings-json.h"
 
 /* ------------------------------------------------------------------ verdict */
 
@@ -206,13 +207,13 @@ render_whole (const void *at)
     json_array_append_new (hosts, describe_host (overview, i));
   json_object_update_new (
     json,
-    json_pack ("{s:o, s:b, s:o, s:o, s:o, s:o?, s:o?}", "host",
-               text_json (overview->world.here), "cluster",
-               overview->world.is_cluster, "problems",
-               list_problems (&overview->verdict), "states",
-               list_states (overview), "hosts", hosts, "etcd",
-               schema_render (AS (saved_etcd, &overview->sources.etcd)),
-               "volumes", rows_json (&overview->sources.volumes)));
+    json_pack (
+      "{s:o, s:b, s:o, s:o, s:o, s:o?, s:o?}", "host",
+      text_json (overview->world.here), "cluster", overview->world.is_cluster,
+      "problems", list_problems (&overview->verdict), "states",
+      list_states (overview), "hosts", hosts, "etcd",
+      schema_render (AS (saved_etcd, &overview->sources.etcd)), "volumes",
+      schema_render (AS (volume_rows, &overview->sources.volumes))));
   return json;
 }
 

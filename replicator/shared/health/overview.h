@@ -6,7 +6,7 @@
  *   host      the name of this host
  *   cluster   false for a pair
  *   status    the worst severity, or "ok"
- *   problems  findings as in findings-json.h, with their "severity", and
+ *   problems  findings, each with its "severity", and
  *             perhaps the "kind" and the "subject" of their "cause"
  *   causes    the same for the causes, each with the subjects that it "affects"
  *   states    by volume: its "state" and its "severity"

@@ -4,11 +4,10 @@
  */
 #include "pool-state.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
-#include "conf/pools.h"
+#include "world-file.h"
 
 /* Two checks are less than a minute apart. */
 enum { AGE_MS = 3 * 60 * 1000 };
@@ -25,13 +24,14 @@ static const struct schema state_schema = { .kind = SCHEMA_CHOICE,
                                             .names = names + 1 };
 
 #define SELF pool_result
-SCHEMA_STRUCT (pool_result, OBJECT,
-               { .key = "state",
-                 .offset = offsetof (struct SELF, state),
-                 .type = &state_schema },
-               FIELD (clock_ms, "clock_ms"), FIELD (cause, "cause"),
-               FIELD (ignores_syncs, "ignores_syncs", .always = true));
+static SCHEMA_STRUCT (pool_result, OBJECT, FIELD_KEY (pool),
+                      { .key = "state",
+                        .offset = offsetof (struct SELF, state),
+                        .type = &state_schema },
+                      FIELD (clock_ms, "clock_ms"), FIELD (cause, "cause"),
+                      FIELD (ignores_syncs, "ignores_syncs", .always = true));
 #undef SELF
+SCHEMA_VECTOR (pool_results, MAP, pool_result);
 
 const char *
 pool_state_name (enum pool_state state)
@@ -51,15 +51,14 @@ pool_state_parse (const char *name)
 struct pool_result
 pool_state_load (const char *pool)
 {
-  char path[sizeof POOL_STATE_FOLDER + POOL_NAME + sizeof "/.json"];
+  AUTO (pool_results, all) = {};
 
-  snprintf (path, sizeof path, POOL_STATE_FOLDER "/%s.json", pool);
-  struct pool_result result = {};
-
-  schema_read_file (AS (pool_result, &result), path);
-  return clock_ms () - result.clock_ms <= AGE_MS
-    ? result
-    : (struct pool_result){ .state = POOL_IS_UNKNOWN };
+  world_file_load (WORLD_PROBES, AS (pool_results, &all));
+  vector_foreach (result, all)
+    if (strcmp (result->pool, pool) == 0 &&
+        clock_ms () - result->clock_ms <= AGE_MS)
+      return *result;
+  return (struct pool_result){ .state = POOL_IS_UNKNOWN };
 }
 
 enum pool_state

@@ -2,17 +2,14 @@
 /*
  * pool-state.h: the result of the last check of a pool on this host.
  *
- * "duetctl pool --scheduled" stores it in POOL_STATE_FOLDER/NAME.json, with the
- * keys "state", "clock_ms", "ignores_syncs" and, if the state is a problem,
- * "cause".  Other code reads that file instead of touching a disk that may
- * hang.
+ * "duetctl pool --scheduled" stores it in the world's file.  Other code reads that
+ * instead of touching a disk that may hang.
  */
 #ifndef DUET_POOL_STATE_H
 #define DUET_POOL_STATE_H
 
 #include "base/schema.h"
-
-#define POOL_STATE_FOLDER "/run/duet-pools"
+#include "conf/pools.h"
 
 enum { POOL_CAUSE = 512 };
 
@@ -29,13 +26,15 @@ enum pool_state {
 };
 
 struct pool_result {
+  char pool[POOL_NAME];
   enum pool_state state;
   char cause[POOL_CAUSE]; /* why the pool is down, or "" */
   bool ignores_syncs;
   uint64_t clock_ms;
 };
 
-SCHEMA_DECLARE (pool_result);
+VECTOR (pool_results, struct pool_result);
+SCHEMA_DECLARE (pool_results);
 
 /* Returns a word such as "working", which appears in JSON and in metrics. */
 const char *pool_state_name (enum pool_state state);

@@ -63,9 +63,3 @@ SCHEMA_DERIVED (
   FIELD_OF (node_status, status, NULL, .is_hidden = true));
 #undef SELF
 SCHEMA_VECTOR (volume_rows, LIST, volume_row);
-
-json_t *
-rows_json (const struct volume_rows *rows)
-{
-  return rows->at != NULL ? schema_render (AS (volume_rows, rows)) : NULL;
-}

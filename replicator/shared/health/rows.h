@@ -66,7 +66,4 @@ void rows_add_report (struct volume_row *row, const struct volume_conf *conf,
 void rows_test_nodes (struct volume_rows *rows, const struct volumes *volumes,
                       const struct silent_hosts *silent);
 
-/* Returns what "duetctl list --json" prints, or NULL for unknown volumes. */
-json_t *rows_json (const struct volume_rows *rows);
-
 #endif /* DUET_ROWS_H */

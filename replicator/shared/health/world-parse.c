@@ -287,7 +287,7 @@ world_parse_load_cluster (struct world_sources *sources, struct findings *saved)
   if (is_cluster)
     parts.at[WORLD_CLUSTER] = AS (saved_view, &sources->view);
   if (is_cluster || saved != NULL)
-    world_file_read_typed (&parts);
+    world_file_read (&parts);
   if (saved != NULL)
     findings_add_all (saved, &monitor.findings, "");
 }
@@ -303,14 +303,14 @@ world_parse_load_saved (struct world_sources *sources)
 
   parts.at[world_file_view_part (sources->pair)] = AS (saved_view,
                                                        &sources->view);
-  world_file_read_typed (&parts);
+  world_file_read (&parts);
   findings_add_all (&sources->findings, &monitor.findings, "");
 }
 
 void
 world_parse_load_notices (struct world_sources *sources)
 {
-  world_file_read_typed (&(struct world_parts){
+  world_file_read (&(struct world_parts){
     .at[WORLD_ABSENCES] = AS (counts, &sources->absences),
     .at[WORLD_NOTICES] = AS (view_notices, &sources->notices) });
 }

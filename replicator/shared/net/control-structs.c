@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/schema-json.h"
 #include "control-query.h"
 
 bool

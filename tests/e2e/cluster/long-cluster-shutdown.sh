@@ -12,11 +12,12 @@
 # which are ten seconds apart.
 has_reported ()
 {
-  local report i
-  report=$(root_of "$2")/run/duet-report.json
+  local file last i
+  file=$(root_of "$2")/run/duet-world.json
   for ((i = 0; i < $1; i++)); do
-    touch "$dir/now"
-    wait_for 30 "[ $report -nt $dir/now ]" || fail "$2 sends no report"
+    last=$(jq '.report.clock_ms // 0' "$file")
+    wait_for 30 "jq -e '.report.clock_ms > ${last:-0}' $file" ||
+      fail "$2 sends no report"
   done
 }
 

@@ -95,8 +95,8 @@ said 'nothing was changed'
 shut_down beta
 refused_at 1 'no quorum without' gamma host maintenance
 lists alpha 'beta: this host is down for its maintenance'
-wait_for 120 "jq -e '[.copies[].alone_ms] | min > 15000' \
-  $(root_of alpha)/run/duet-report.json || ! sleep 1"
+wait_for 120 "jq -e '[.report.value.copies[].alone_ms] | min > 15000' \
+  $(root_of alpha)/run/duet-world.json || ! sleep 1"
 no_mail_from alpha gamma
 verdict_is 0 '' alpha gamma
 said 'beta is in maintenance, and down'

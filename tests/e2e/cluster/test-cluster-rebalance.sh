@@ -59,11 +59,12 @@ said 'No plan'
 
 echo 'A busy guest has had no local copy for a day'
 start_guest gamma data
-wait_for 60 "jq -e '.guests[].remote_ms > 0' \
-  '$(root_of gamma)/run/duet-report.json' > /dev/null"
-on_machine gamma flock /run/duetctl-.cluster.lock sed -Ei \
-  -e 's/("remote_ms": *)[0-9]+/\186400000/' \
-  -e 's/("read_bytes": *)[0-9]+/\19999999999/' /run/duet-report.json
+wait_for 60 "jq -e '.report.value.guests[].remote_ms > 0' \
+  '$(root_of gamma)/run/duet-world.json' > /dev/null"
+on_machine gamma flock /run/duetctl-.cluster.lock \
+  flock /run/duet-world.json.lock sed -Ei \
+  -e '/^"report"/ s/("remote_ms":)[0-9]+/\186400000/' \
+  -e '/^"report"/ s/("read_bytes":)[0-9]+/\19999999999/' /run/duet-world.json
 hints alpha 'gamma has read data from other hosts for more than a day'
 [ -z "$(mails_of alpha)" ] || fail 'a hint is mailed'
 

@@ -10,12 +10,12 @@ settings=("${settings[@]/dead=60s/dead=10s}")
 set_up '
   modprobe zfs
   zpool create -m none -o ashift=12 tank /dev/vdb'
-await 'grep working /run/duet-pools/default.json'
+await 'grep -E "^.pools.*(working)" /run/duet-world.json'
 in_guest 'systemctl stop duetproxy@vm.service'
 
 # From now on, QEMU answers each request with an error.
 socat - "unix:$dir/monitor" <<< 'drive_del pool' > /dev/null
-await 'grep -E "hung|failed" /run/duet-pools/default.json'
+await 'grep -E "^.pools.*(hung|failed)" /run/duet-world.json'
 say "the check says: $said"
 await 'duetctl status --json vm | grep "\"connected\": false"'
 in_guest 'duetctl list'

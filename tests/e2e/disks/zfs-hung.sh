@@ -15,12 +15,12 @@ limit_disk ()
 set_up '
   modprobe zfs
   zpool create -m none -o ashift=12 tank /dev/vdb'
-await 'grep working /run/duet-pools/default.json'
+await 'grep -E "^.pools.*(working)" /run/duet-world.json'
 in_guest 'systemctl stop duetproxy@vm.service'
 
 limit_disk 1
 began=$SECONDS
-await 'grep hung /run/duet-pools/default.json'
+await 'grep -E "^.pools.*(hung)" /run/duet-world.json'
 took=$((SECONDS - began))
 say "after $took s, the check says: $said"
 ((took <= 60)) || fail "the hang was found after $took s"
@@ -28,7 +28,7 @@ in_guest 'duetctl list'
 has_said 'pool default on b'
 
 limit_disk 0
-await 'grep working /run/duet-pools/default.json'
+await 'grep -E "^.pools.*(working)" /run/duet-world.json'
 in_guest '[ ! -e /var/lib/duet/.duet-check ]'
 client_writes
 cut_power

@@ -29,6 +29,7 @@ program, build = sys.argv[1:]
 GIB = 1 << 30
 NAMES = ['alpha', 'beta', 'gamma', 'delta']
 world = {}
+PARTS = ['absences', 'notices', 'etcd', 'cluster', 'monitor', 'pair', 'history']
 URL = 'http://127.0.0.1:17099/'
 # The text of an element, if all of it is on the first screen.
 SEEN = '''(e => e.getBoundingClientRect ().bottom <= innerHeight
@@ -45,7 +46,9 @@ def store(part, value):
     world[part] = {'clock_ms': int(time.monotonic() * 1000), 'value': value}
     if value is None:
         del world[part]
-    save('/run/duet-world.json', json.dumps(world))
+    lines = [f'"{one}":{json.dumps(world[one])}' for one in PARTS
+             if one in world]
+    save('/run/duet-world.json', '{\n' + ',\n'.join(lines) + '\n}\n')
 
 
 def report(problems=(), jobs=(), beta='up', gamma=None, part='cluster', **more):

@@ -20,7 +20,7 @@ promote_save (const struct mirror *mirror)
   catalog_foreach (mirror, entry)
     has_step |= life_allows (entry, LIFE_STEP);
   if ((has_step &&
-       !task_write_typed (mirror->name, TASK_PROMOTE, AS (pairs, &task))) ||
+       !task_write (mirror->name, TASK_PROMOTE, AS (pairs, &task))) ||
       !catalog_save (mirror) || !disk_save_role (mirror))
     return false;
   if (!has_step)

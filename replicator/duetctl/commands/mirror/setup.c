@@ -314,8 +314,8 @@ install_at (const char *name, const char *via, const struct conf_node *host,
             struct pairs *root_keys)
 {
   const char *words[] = { "mirror", "add", name, "--second", NULL };
-  bool done = remote_send_typed (via, host, words, AS (order, order),
-                                 AS (answer, answer));
+  bool done = remote_send (via, host, words, AS (order, order),
+                           AS (answer, answer));
 
   vector_foreach (item, *answer)
     vector_foreach (key, item->order.root_keys)
@@ -364,7 +364,7 @@ add_second (const char *name)
     AUTO (revocation, result) = revoke_here (name, order.root_keys);
 
     if (result.text != NULL)
-      terminal_show_json_typed (AS (revocation, &result));
+      terminal_show_json (AS (revocation, &result));
     return result.text != NULL ? EXIT_OK : EXIT_REFUSED;
   }
   if (!order.settings.exists || !install (name, &order, true))
@@ -382,7 +382,7 @@ add_second (const char *name)
     vector_add (&answer,
                 (struct answer_item){ .host_key = lists_copy_text (*key) });
   vector_add (&answer, (struct answer_item){ .order = own });
-  terminal_show_json_typed (AS (answer, &answer));
+  terminal_show_json (AS (answer, &answer));
   return EXIT_OK;
 }
 
@@ -484,9 +484,9 @@ revoke_login (const char *name, const char *mirror, struct pairs root_keys)
   if (mirror == NULL)
     result = revoke_here (name, root_keys);
   else
-    remote_send_typed ("ssh", node_of (mirror),
-                       WORDS ("mirror", "add", name, "--second"),
-                       AS (order, &order), AS (revocation, &result));
+    remote_send ("ssh", node_of (mirror),
+                 WORDS ("mirror", "add", name, "--second"), AS (order, &order),
+                 AS (revocation, &result));
   return show_revocation (name, result) ||
     fail_with (
            false,
@@ -528,7 +528,7 @@ run_task (const char *name, const struct add_task *task,
   if (!order.is_mirror)
     order.has_pair = source_list_pair (&(struct mirror){ .name = name },
                                        &order.pair);
-  if (!task_write_typed (name, TASK_MIRROR, AS (add_task, task)) ||
+  if (!task_write (name, TASK_MIRROR, AS (add_task, task)) ||
       !install (name, &order, false) ||
       !install_all (name, task->hosts, &order, root_keys))
     return EXIT_REFUSED;
@@ -551,7 +551,7 @@ mirror_finish_add (const char *name)
   CLEANUP_CLOSE int lock = task_lock (name, true);
   AUTO (add_task, task) = {};
 
-  task_read_typed (name, TASK_MIRROR, AS (add_task, &task));
+  task_read (name, TASK_MIRROR, AS (add_task, &task));
   AUTO (pairs, keys) = {};
 
   if (lock == -1)
@@ -751,9 +751,9 @@ run_mirror_remove (const struct command_line *line)
       run_program (WORDS ("systemctl", "stop", "--quiet", service_of (name))) !=
         0 ||
       !access_remove (name) ||
-      !files_save_typed (mirror_path (name, MIRRORS_SETTINGS), NO_STRUCT) ||
-      !files_save_typed (mirror_path (name, MIRRORS_REPORT), NO_STRUCT) ||
-      !files_save_typed (mirror_path (name, MIRRORS_VERIFIED), NO_STRUCT) ||
+      !files_delete (mirror_path (name, MIRRORS_SETTINGS)) ||
+      !files_delete (mirror_path (name, MIRRORS_REPORT)) ||
+      !files_delete (mirror_path (name, MIRRORS_VERIFIED)) ||
       !(mirror.catalog != NULL ? remove_at_mirror (&mirror, with_data)
                                : remove_on_pair (&mirror, line)))
     return EXIT_REFUSED;

@@ -31,7 +31,7 @@ run_mirror_list (const struct command_line *line)
   AUTO (mirror_rows, rows) = mirrors_rows ();
 
   if (is_given (line, OPTION_JSON))
-    terminal_show_json_typed (AS (mirror_rows, &rows));
+    terminal_show_json (AS (mirror_rows, &rows));
   else if (rows.count == 0)
     printf ("No volume has a mirror: duetctl mirror add --help\n"
             "For the disk of an earlier mirror: duetctl mirror states NAME\n");
@@ -133,7 +133,7 @@ run_mirror_states (const struct command_line *line)
          lists_has_text (names, entry->copy)))
       done &= add_states (&mirror, &rows, entry);
   if (is_given (line, OPTION_JSON))
-    terminal_show_json_typed (AS (state_rows, &rows));
+    terminal_show_json (AS (state_rows, &rows));
   else if (rows.count > 0)
     show_states (rows);
   else

@@ -274,7 +274,7 @@ compare (struct mirror *mirror, bool is_scheduled)
       ? "has found a difference or a damage"
       : "could not compare with the pair";
   if (status == EXIT_OK || (is_scheduled && !run_was_interrupted ()))
-    files_publish_typed (path, AS (mirror_verified, &verified));
+    files_publish (path, AS (mirror_verified, &verified));
   return status;
 }
 
@@ -305,8 +305,8 @@ int
 mirror_verify_all (bool is_scheduled)
 {
   AUTO (strings, names) = {};
-  AUTO (strings, paths) = files_glob_typed ("{" DATA_FOLDER "/*" DISK_END
-                                            "," MIRRORS_FOLDER "/*}");
+  AUTO (strings, paths) = files_glob ("{" DATA_FOLDER "/*" DISK_END
+                                      "," MIRRORS_FOLDER "/*}");
   int status = EXIT_OK;
 
   vector_foreach (path, paths) {
