@@ -10,13 +10,16 @@ enum { NOW = 1000000, HOUR = 3600 };
 
 START_TEST (each_host_uses_its_own_clock)
 {
-  json_auto_t *state = json_pack ("{s:i, s:i, s:{s:i}}", "since", NOW, "until",
-                                  NOW + HOUR, "offsets", "alpha", -2 * HOUR);
+  AUTO (maintenance, state) = {};
 
+  schema_read (
+    AS (maintenance, &state),
+    files_text ("{\"since\": %d, \"until\": %d, \"offsets\": {\"alpha\": %d}}",
+                NOW, NOW + HOUR, -2 * HOUR));
   setenv ("DUET_NODE", "alpha.example.org", 1);
-  ck_assert_uint_eq (maintenance_time (state).until_s, NOW - HOUR);
+  ck_assert_uint_eq (maintenance_time (&state).until_s, NOW - HOUR);
   setenv ("DUET_NODE", "beta", 1);
-  ck_assert_uint_eq (maintenance_time (state).until_s, NOW + HOUR);
+  ck_assert_uint_eq (maintenance_time (&state).until_s, NOW + HOUR);
 }
 END_TEST
 

@@ -80,8 +80,9 @@ END_TEST
 
 START_TEST (a_failure_leaves_an_empty_struct)
 {
-  AUTO (sample, sample) = sample_take (load (cases[0].input));
+  AUTO (sample, sample) = {};
 
+  ck_assert (schema_take (AS (sample, &sample), load (cases[0].input)));
   ck_assert (!schema_take (AS (sample, &sample), load ("[]")));
   ck_assert (!sample.exists && !sample.has_limit && sample.ranges.count == 0);
   ck_assert_str_eq (sample.name, "");
