@@ -40,6 +40,8 @@ static bool
 check_node (const struct volume_conf *pair, const char *name,
             const struct node_status *status)
 {
+  if (!status->exists)
+    return true;
   CLEANUP_FINDINGS struct findings findings = node_findings_list (status);
   const struct finding *problem = findings_find (&findings, PROBLEM_ETCD, NULL);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
