@@ -45,6 +45,22 @@ needs_server (const struct volume_row *row, const struct volume_conf *conf,
     conf_this_node (conf, here) != -1 && !names_is_host (server, here);
 }
 
+/* The findings of this host stay, such as a stall of its proxy. */
+static void
+adopt_facts (struct copy_facts *facts, const struct copy_facts *report)
+{
+  struct findings all = facts->findings;
+
+  facts->findings = (struct findings){ NULL };
+  copy_facts_set (facts, report);
+  findings_add_all (&all, &facts->findings, "");
+  findings_free (&facts->findings);
+  facts->findings = all;
+  lists_set_text (&facts->state_name, "client");
+  facts->is_serving = facts->is_ready = false;
+  facts->knows_available = true;
+}
+
 void
 rows_add_report (struct volume_row *row, const struct volume_conf *conf,
                  const struct copy_facts *report, const uint64_t *age_s)
@@ -54,12 +70,8 @@ rows_add_report (struct volume_row *row, const struct volume_conf *conf,
 
   if (!row->is_elsewhere && !needs_server (row, conf, server))
     return;
-  if (row->is_elsewhere && report != NULL) {
-    copy_facts_set (&row->facts, report);
-    lists_set_text (&row->facts.state_name, "client");
-    row->facts.is_serving = row->facts.is_ready = false;
-    row->facts.knows_available = true;
-  }
+  if (row->is_elsewhere && report != NULL)
+    adopt_facts (&row->facts, report);
   lists_set_text (&row->facts.served_by, server);
   row->is_reported = age_s != NULL;
   row->report_age_s = age_s != NULL ? *age_s : 0;
