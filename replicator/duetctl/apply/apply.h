@@ -80,8 +80,8 @@ struct apply {
 
 /* The two nodes of a volume: their hosts, and their entries in the surveys of
  * these hosts.  No entry is NULL, even if the host lacks the volume.  The first
- * node is the one on this host, if there is one.  If a volume of a cluster has one
- * host, both nodes are the same.
+ * node is the one on this host, if there is one.  If a volume of a cluster has
+ * one host, both nodes are the same.
  */
 struct apply_volume {
   const char *name;

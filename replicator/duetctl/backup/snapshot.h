@@ -51,8 +51,8 @@ struct snapshot_node snapshot_node_take (struct node_status status);
 /* The request to "create", "delete" or "release" the snapshot SNAPSHOT. */
 #define snapshot_request(what, snapshot) \
   REQUEST ("snapshot", .action = what, .name = snapshot)
-/* Begins a rollback to SNAPSHOT, or ends it if that is "".  Unless BYTES is 0, the
- * volume gets that size.
+/* Begins a rollback to SNAPSHOT, or ends it if that is "".  Unless BYTES is 0,
+ * the volume gets that size.
  */
 #define snapshot_rollback_request(snapshot, bytes) \
   REQUEST ("snapshot", .action = "rollback", .name = snapshot, .size = bytes)

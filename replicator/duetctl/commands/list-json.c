@@ -14,7 +14,7 @@
 
 /* -------------------------------------------------------------------- hosts */
 
-/* Asks PEER for its default pool.  The sizes are unknown if it is not reached. */
+/* Asks PEER for its default pool.  Without an answer, its sizes are unknown. */
 static struct pool_facts
 ask_peer (const char *peer_via, const struct conf_node *peer)
 {

@@ -107,7 +107,9 @@ struct volume_conf *conf_files_read_pair (void);
  * pair.conf.  Returns false after printing an error.
  */
 bool conf_files_check_places (const struct volume_conf *conf);
-/* Returns the text of the file PATH, which the caller frees, or NULL if it cannot be read. */
+/* Returns the text of the file PATH, which the caller frees, or NULL if it
+ * cannot be read.
+ */
 char *conf_files_text (const char *path);
 /* Gives the file PATH the content TEXT, durably.  A file that has this content
  * keeps its timestamp.  Returns false after printing an error.
@@ -255,8 +257,8 @@ struct node_result ask_quietly (const char *path,
  * the user which one.
  */
 void ask_report_primary (const char *path);
-/* While ALLOWED, ask_check_answer is silent if a node refuses a request because it
- * is not primary.  The status is then ASK_NOT_PRIMARY.
+/* While ALLOWED, ask_check_answer is silent if a node refuses a request
+ * because it is not primary.  The status is then ASK_NOT_PRIMARY.
  */
 enum { ASK_NOT_PRIMARY = -2 };
 void ask_allow_role_change (bool allowed);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * host-facts.c: converts between structs and the JSON of other folders.
+ * host-facts.c: what the mirror needs to know about pools and guests.
  */
 #include "mirror.h"
 

@@ -49,8 +49,8 @@ int run_with_input (const char *const *words, int input, uint64_t limit_ms);
  * id, or -1 after printing an error.
  */
 pid_t run_start (const char *const *words, int socket, int errors);
-/* Runs a program, and parses its OUTPUT.  A LIMIT_MS of 0 is none.  Returns false
- * if it has failed, or has printed no JSON.
+/* Runs a program, and parses its OUTPUT.  A LIMIT_MS of 0 is none.  Returns
+ * false if it has failed, or has printed no JSON.
  */
 bool run_for_struct (const char *const *words, uint64_t limit_ms,
                      struct schema_ref output);

@@ -36,7 +36,7 @@ VECTOR (clients, struct clients_of_host);
 SCHEMA_DECLARE (clients);
 
 struct clients clients_find (const struct client_query *query);
-/* Adds the host NODE.  VIA may be NULL.  Returns false if it has not answered. */
+/* Adds the host NODE.  VIA may be NULL.  Returns false without an answer. */
 bool clients_ask_host (struct clients *clients, const char *volume,
                        const char *via, const struct conf_node *node);
 /* Prints the clients of each host. */

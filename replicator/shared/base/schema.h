@@ -79,9 +79,9 @@ struct schema_ref {
     (void *) (true ? (pointer) : (const struct name *) NULL) })
 #define NO_STRUCT ((struct schema_ref){ NULL, NULL })
 
-/* These replace the fields of TO, which is zeroed or owns its content.  TEXT may be
- * NULL.  schema_read returns false if it is no JSON, and schema_read_valid also
- * if the table finds it invalid.
+/* These replace the fields of TO, which is zeroed or owns its content.  TEXT
+ * may be NULL.  schema_read returns false if it is no JSON, and
+ * schema_read_valid also if the table finds it invalid.
  */
 bool schema_read (struct schema_ref to, const char *text);
 bool schema_read_valid (struct schema_ref to, const char *text);
@@ -94,7 +94,9 @@ bool schema_read_file (struct schema_ref to, const char *path);
 bool schema_read_last (struct schema_ref to, const char *text);
 /* Replaces TO by a copy of FROM, or by the fields that have the same keys. */
 void schema_copy (struct schema_ref to, struct schema_ref from);
-/* Returns compact text, which the caller frees; NULL if the object does not exist. */
+/* Returns compact text, which the caller frees, or NULL if the object does not
+ * exist.
+ */
 char *schema_dump (struct schema_ref from);
 /* The same for people, with lines that INDENT spaces begin. */
 char *schema_dump_lines (struct schema_ref from, unsigned indent);

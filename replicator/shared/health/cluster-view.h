@@ -18,11 +18,11 @@ void cluster_view_complete (struct volume_rows *rows,
  * message.  STOP is for rows_ask.
  */
 struct volume_rows cluster_view_list (int stop, char error[CONF_ERROR]);
-/* Adds the findings about the cluster.  It is one too if VIEW does not exist. */
+/* Adds the findings about the cluster.  A missing VIEW is one too. */
 void cluster_view_add_findings (struct findings *findings,
                                 const struct saved_view *view);
 
-/* These add copies of their arguments to VIEW.  BYTES includes the snapshots. */
+/* These copy their arguments into VIEW.  BYTES includes the snapshots. */
 void cluster_view_add_node (struct saved_view *view, const char *volume,
                             const char *host, const struct copy_facts *facts,
                             uint64_t bytes);
@@ -36,9 +36,9 @@ struct view_system *cluster_view_add_system (struct saved_view *view,
                                              const char *version,
                                              const struct guest_load *load,
                                              uint64_t time_s);
-/* Notes that the report of a host has STAMP, which changes with each report.  Its
- * "seen_ms" may come from the view BEFORE.  So an age needs only the clock of this
- * host.
+/* Notes that the report of a host has STAMP, which changes with each report.
+ * Its "seen_ms" may come from the view BEFORE.  So an age needs only the clock
+ * of this host.
  */
 void cluster_view_stamp (struct view_system *system,
                          const struct saved_view *before, uint64_t stamp);

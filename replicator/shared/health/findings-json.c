@@ -51,7 +51,9 @@ findings_json_of_node (const json_t *status)
   return findings_json (&findings);
 }
 
-/* A step that only a later release knows is left out; the text has its sentence. */
+/* A step that only a later release knows is left out.  The text has its
+ * sentence.
+ */
 static struct advice *
 parse_advice (const json_t *steps)
 {

@@ -2,8 +2,8 @@
 /*
  * pool-state.h: the result of the last check of a pool on this host.
  *
- * "duetctl pool --scheduled" stores it in the world's file.  Other code reads that
- * instead of touching a disk that may hang.
+ * "duetctl pool --scheduled" stores it in the world's file.  Other code reads
+ * that instead of touching a disk that may hang.
  */
 #ifndef DUET_POOL_STATE_H
 #define DUET_POOL_STATE_H

@@ -30,8 +30,8 @@ struct volume_row {
   bool is_elsewhere; /* this host of a cluster has no copy */
   bool is_reported;  /* some of its facts are from another host */
   uint64_t report_age_s;
-  /* Of the node here.  The list of another host has only the parts in the table,
-   * and "state".
+  /* Of the node here.  The list of another host has only the parts in the
+   * table, and "state".
    */
   struct node_status status;
   bool has_status, has_blank_peer;

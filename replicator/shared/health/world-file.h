@@ -4,8 +4,8 @@
  * cluster.  They are for later runs, and for programs that cannot ask.
  *
  * It is an object with the parts below.  Each one has its "value", and the
- * "clock_ms" of its last save.  Each is on a line of its own, so a reader parses
- * only what it needs.
+ * "clock_ms" of its last save.  Each is on a line of its own, so a reader
+ * parses only what it needs.
  */
 #ifndef DUET_WORLD_FILE_H
 #define DUET_WORLD_FILE_H
