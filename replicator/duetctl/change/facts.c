@@ -164,7 +164,8 @@ join_lines (const struct facts_answer *answer, const char *word)
 
   if (out == NULL)
     abort ();
-  foreach_line (line, answer, word) fprintf (out, "%s\n", line->value);
+  foreach_line (line, answer, word)
+    fprintf (out, "%s\n", line->value);
   fclose (out);
   return text;
 }
@@ -233,10 +234,10 @@ read_logins (struct facts_answer *answer, struct machine *machine)
 {
   size_t key_count = 0;
 
-  foreach_line (key, answer, "key") if (key_count < OWN_KEYS)
-    machine->own_keys[key_count++] = hash_of (key->value);
-  foreach_line (line, answer, "login")
-  {
+  foreach_line (key, answer, "key")
+    if (key_count < OWN_KEYS)
+      machine->own_keys[key_count++] = hash_of (key->value);
+  foreach_line (line, answer, "login") {
     char *comment = files_text ("%s", line->value);
     const char *key = strsep (&comment, " ");
     bool is_root = comment != NULL && strncmp (comment, "root@", 5) == 0;
@@ -325,17 +326,15 @@ runs_witness (const struct change *change, const struct facts_answer *answer)
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   const char *url = conf_value (pair, "etcd");
 
-  foreach_line (
-    address, answer,
-    "address") if (url != NULL && strchr (url, ',') == NULL &&
-                   (strstr (url, files_text ("/%s:", address->value)) ||
-                    strstr (url,
-                            files_text ("[%s]", address->value)))) return true;
-  foreach_line (
-    instance, answer,
-    "instance") if (strcmp (instance->value,
-                            first_line (change->answers[0], "witness")) ==
-                    0) return true;
+  foreach_line (address, answer, "address")
+    if (url != NULL && strchr (url, ',') == NULL &&
+        (strstr (url, files_text ("/%s:", address->value)) ||
+         strstr (url, files_text ("[%s]", address->value))))
+      return true;
+  foreach_line (instance, answer, "instance")
+    if (strcmp (instance->value, first_line (change->answers[0], "witness")) ==
+        0)
+      return true;
   return false;
 }
 
