@@ -233,6 +233,7 @@ report_send (struct cluster *cluster)
     .revision = cluster->record.revision,
     .has_full_system_disk = has_full_system_disk (),
     .knows_maintenance = true,
+    .unpacks = true, /* report_pack_encode also checks the copy of this one */
   };
 
   /* It is in /run, so the wait for a rebuild begins again after a boot. */
