@@ -6,7 +6,9 @@
 #include <jansson.h>
 
 #include "check-suite.h"
-#include "duetctl/record/cluster-record.h"
+#include "duetctl/cluster/cluster.h"
+
+const char duet_version[] = "test";
 
 #define NEWER "'newer': {'list': [1, -2, null]}"
 
@@ -59,6 +61,19 @@ START_TEST (a_record_stays_as_it_is)
 }
 END_TEST
 
+START_TEST (a_new_volume_without_a_place_is_refused)
+{
+  struct cluster_entry other = { .exists = true, .key = "k" };
+  struct cluster cluster = { .record.volumes = { &other, 1 },
+                             .view.host_count = 1 };
+  struct place_volume volume = { .hosts = { NO_HOST, NO_HOST },
+                                 .target = NO_HOST };
+
+  complain_silence (true);
+  ck_assert_int_eq (view_choose (&cluster, &volume, 0), NO_HOST);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -67,6 +82,7 @@ main (void)
 
   tcase_add_loop_test (tests, a_record_stays_as_it_is, 0,
                        sizeof records / sizeof records[0]);
+  tcase_add_test (tests, a_new_volume_without_a_place_is_refused);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

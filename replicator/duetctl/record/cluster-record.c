@@ -123,7 +123,9 @@ cluster_record_entry (const struct cluster_record *record, const char *key)
   static const struct cluster_entry none = { .key = "",
                                              .name = "",
                                              .pool = "" };
-  const struct cluster_entry *entry = vector_find (record->volumes, key, key);
+  const struct cluster_entry *entry = key != NULL
+    ? vector_find (record->volumes, key, key)
+    : NULL;
 
   return entry != NULL ? entry : &none;
 }

@@ -146,7 +146,7 @@ SCHEMA_DECLARE (cluster_record);
 struct cluster_record cluster_record_load (void);
 
 /* If RECORD lacks the item, these two return one with empty texts.  Such an
- * entry does not "exist".
+ * entry does not "exist".  The KEY of a volume that is only planned is NULL.
  */
 const struct cluster_entry *
 cluster_record_entry (const struct cluster_record *record, const char *key);
