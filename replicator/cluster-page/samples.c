@@ -9,7 +9,6 @@
 
 #include "base/clock.h"
 #include "base/json-lists.h"
-#include "health/cluster-view.h"
 #include "health/overview.h"
 
 enum { INTERVAL_MS = 30000, SAMPLES_MAX = 120 };
@@ -18,14 +17,13 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static json_t *samples;
 
 static json_t *
-describe_host (const struct saved_view *view, const struct view_system *system)
+describe_host (const struct world_host *host)
 {
-  const struct pool_map pools = cluster_view_pools_of (view, system->host);
-  const struct guest_load *load = &system->load;
+  const struct guest_load *load = &host->load;
   uint64_t used_bytes = 0;
 
   /* A pool that cannot be written reports no free bytes. */
-  vector_foreach (pool, pools)
+  vector_foreach (pool, host->pools)
     if (!pool->is_read_only)
       used_bytes += pool->total_bytes - pool->free_bytes;
   return json_pack ("{s:o*, s:o*, s:o}", "read_bytes_per_second",
@@ -42,8 +40,9 @@ take_sample (const struct volume_conf *pair)
   json_t *hosts = json_object ();
 
   world_file_load (world_file_view_part (pair), AS (saved_view, &view));
-  vector_foreach (system, view.systems)
-    json_object_set_new (hosts, system->host, describe_host (&view, system));
+  vector_foreach (host, view.hosts)
+    if (host->version != NULL)
+      json_object_set_new (hosts, host->name, describe_host (host));
   return json_pack ("{s:I, s:o}", "time_s", (json_int_t) time (NULL), "hosts",
                     hosts);
 }

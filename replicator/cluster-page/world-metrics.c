@@ -9,8 +9,7 @@
 #define pool_foreach(host, pool, world)                     \
   for (const struct world_host *host = (world)->hosts;      \
        host < (world)->hosts + (world)->host_count; host++) \
-    for (const struct world_pool *pool = host->pools;       \
-         pool < host->pools + host->pool_count; pool++)
+    vector_foreach (pool, host->pools)
 
 static void
 put_verdict (struct metrics *m, const struct world *world,
@@ -65,21 +64,21 @@ put_pools (struct metrics *m, const struct world *world,
   metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_free_bytes",
                   "Free space of a pool on a host.");
   pool_foreach (host, pool, world)
-    if (pool->is_measured)
+    if (pool->has_total)
       metrics_number (m, pool->free_bytes, "host", host->name, "pool",
                       pool->name, NULL);
   metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_size_bytes",
                   "Size of a pool on a host.");
   pool_foreach (host, pool, world)
-    if (pool->is_measured)
+    if (pool->has_total)
       metrics_number (m, pool->total_bytes, "host", host->name, "pool",
                       pool->name, NULL);
   metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_state",
                   "1 for the result of the last check of a pool on a host.");
   pool_foreach (host, pool, world)
-    if (pool->state != NULL)
+    if (pool->state_name != NULL)
       metrics_number (m, 1, "host", host->name, "pool", pool->name, "state",
-                      pool->state, NULL);
+                      pool->state_name, NULL);
   metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_room_bytes",
                   "What guests can still write to a pool.");
   for (size_t i = 0; i < verdict->pool_count; i++)

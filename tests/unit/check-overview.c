@@ -174,16 +174,19 @@ END_TEST
 /* The clock of beta is decades behind. */
 START_TEST (a_report_ages_by_the_clock_of_this_host)
 {
-  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", "[]");
+  CLEANUP_OVERVIEW struct overview overview = overview_with (
+    "{'hosts': [{'host': 'beta'}]}", "[]");
+  struct world_host *beta = overview.sources.view.hosts.at;
   AUTO (saved_view, before) = {};
 
-  schema_take (AS (saved_view, &before),
-               parse (files_text (
-                 "{'systems': {'beta': {'stamp': 7, 'seen_ms': %" PRIu64 "}}}",
-                 clock_ms () - 10000)));
-  cluster_view_stamp (cluster_view_add_system (&overview.sources.view, "beta",
-                                               "", &(struct guest_load){}, 5),
-                      &before, _i == 0 ? 7 : 8);
+  schema_take (
+    AS (saved_view, &before),
+    parse (files_text (
+      "{'hosts': [{'host': 'beta', 'stamp': 7, 'seen_ms': %" PRIu64 "}]}",
+      clock_ms () - 10000)));
+  cluster_view_add_report (beta, "", &(struct pool_map){},
+                           &(struct guest_load){}, 5);
+  cluster_view_stamp (beta, &before, _i == 0 ? 7 : 8);
   world_parse (&overview.world, &overview.sources);
   ck_assert_int_eq (overview.world.hosts[1].report_age_s >= 10, _i == 0);
   ck_assert_uint_lt (overview.world.hosts[1].report_age_s, 1000);
@@ -193,7 +196,7 @@ END_TEST
 START_TEST (an_old_report_leaves_its_copies_unknown)
 {
   CLEANUP_OVERVIEW struct overview overview = overview_with (
-    files_text ("{'systems': {'beta': {'seen_ms': %" PRIu64 "}}, "
+    files_text ("{'hosts': [{'host': 'beta', 'seen_ms': %" PRIu64 "}], "
                 "'nodes': {'vm': {'beta': {'available': true}}}}",
                 clock_ms () - (WORLD_AGE_S + (uint64_t) _i) * 1000),
     "[{'volume': 'vm', 'placement': ['beta']}]");

@@ -15,6 +15,7 @@ enum { ALPHA, BETA, GAMMA, PROBLEMS_MAX = 6 };
 static struct world_volume volumes[2];
 static struct world_job jobs[2];
 static struct world world;
+static struct pool_facts pools[CONF_HOSTS];
 static struct verdict verdict;
 
 static void
@@ -59,12 +60,13 @@ make_world (const char *hosts, const char *copies)
       .is_returning = hosts[i] == 'b' || hosts[i] == 'B',
       .is_back = hosts[i] == 'K',
       .has_clock = true,
-      .pools = { { .name = "default",
-                   .folder = "/var/lib/duet",
-                   .free_bytes = 500,
-                   .total_bytes = 1000 } },
-      .pool_count = 1,
+      .pools = { &pools[i], 1 },
     };
+  for (size_t i = 0; i < world.host_count; i++)
+    pools[i] = (struct pool_facts){ .name = "default",
+                                    .folder = "/var/lib/duet",
+                                    .free_bytes = 500,
+                                    .total_bytes = 1000 };
   for (size_t i = 0; i < world.volume_count; i++) {
     volumes[i] = (struct world_volume){
       .name = i == 0 ? "vm1" : "vm2",
@@ -483,10 +485,10 @@ START_TEST (each_byte_needs_room_on_two_hosts)
 {
   make_world ("yyy", "yyyy");
   ck_assert_uint_eq (room (), 750);
-  world.hosts[BETA].pools[0].free_bytes = 20;
-  world.hosts[GAMMA].pools[0].free_bytes = 30;
+  pools[BETA].free_bytes = 20;
+  pools[GAMMA].free_bytes = 30;
   ck_assert_uint_eq (room (), 50);
-  world.hosts[GAMMA].pool_count = 0;
+  world.hosts[GAMMA].pools.count = 0;
   ck_assert_uint_eq (room (), 20);
 }
 END_TEST
@@ -503,15 +505,15 @@ START_TEST (a_shortage_names_its_pool_and_the_worst_host)
 {
   make_world ("yyy", "yyyy");
   for (size_t i = 0; i < world.host_count; i++)
-    world.hosts[i].pools[0].has_margin = true;
+    pools[i].has_margin = true;
   expect_note (NULL);
-  world.hosts[ALPHA].pools[0].margin_bytes = -1024;
-  world.hosts[BETA].pools[0].margin_bytes = -2048;
+  pools[ALPHA].margin_bytes = -1024;
+  pools[BETA].margin_bytes = -2048;
   expect_note (
     "if beta is lost, the pool default lacks 2 KiB for the rebuilds");
   ck_assert_int_eq (verdict.rebuild_fits[ALPHA], FACT_NO);
   ck_assert_int_eq (verdict.rebuild_fits[GAMMA], FACT_YES);
-  world.hosts[GAMMA].pool_count = 0;
+  world.hosts[GAMMA].pools.count = 0;
   expect_note (
     "no third host has the pool default, so its copies cannot be rebuilt");
   world.hosts[GAMMA].is_up = FACT_NO;

@@ -391,7 +391,7 @@ report_hosts (const struct cluster *cluster)
 
   vector_foreach (host, cluster->record.hosts) {
     const char *state = host->is_leaving ? "leaving" : "up";
-    struct view_host item = {
+    struct world_host item = {
       .name = lists_copy_text (host->name),
       .id = lists_copy_text (host->id),
       .state = lists_copy_text (
@@ -410,19 +410,18 @@ report_hosts (const struct cluster *cluster)
   return list;
 }
 
-/* VIEW has the systems already. */
+/* VIEW has the hosts already. */
 static void
 add_volume (const struct cluster *cluster, struct saved_view *view,
             const struct cluster_entry *entry)
 {
   const char *best = report_best_host (cluster, entry->key);
-  const struct view_system *system = vector_find (
-    view->systems, host, cluster_host_name (cluster, best));
+  const struct world_host *source = vector_find (view->hosts, id, best);
 
-  if (system != NULL)
+  if (source != NULL && source->has_age)
     cluster_view_add_volume (view, entry->name,
                              &view_copy (cluster, entry->key, best)->facts,
-                             system->seen_ms);
+                             source->seen_ms);
   vector_foreach (host, entry->hosts) {
     const struct reported_copy *copy = view_copy (cluster, entry->key,
                                                   host->key);
@@ -434,19 +433,16 @@ add_volume (const struct cluster *cluster, struct saved_view *view,
   }
 }
 
-/* Adds the pools of HOST to VIEW, each with its margin for a rebuild. */
+/* Gives each pool of HOST its margin for a rebuild. */
 static void
-add_pools (const struct cluster *cluster, struct saved_view *view,
-           const struct cluster_host *host)
+add_margins (const struct cluster *cluster, struct world_host *host)
 {
   int index = view_index (cluster, host->id);
   struct ledger ledger;
 
-  cluster_view_add_pools (view, host->name,
-                          &cluster_report_of (cluster, host->id)->pools);
   if (index == NO_HOST)
     return;
-  vector_foreach (pool, view->pools.at[view->pools.count - 1].pools) {
+  vector_foreach (pool, host->pools) {
     ledger_open (&ledger, &cluster->view, view_pool_index (cluster, pool->name),
                  NULL);
     pool->margin_bytes = ledger_margin (&ledger, index);
@@ -465,17 +461,16 @@ add_hosts (const struct cluster *cluster, struct saved_view *view,
   bool has_sender = false;
 
   view_build (&own);
-  vector_foreach (host, cluster->record.hosts) {
+  vector_foreach (host, view->hosts) {
     const struct report *report = cluster_report_of (cluster, host->id);
     bool is_me = strcmp (host->id, cluster->me) == 0;
 
     if (!report->exists)
       continue;
-    add_pools (&own, view, host);
-    cluster_view_stamp (cluster_view_add_system (view, host->name,
-                                                 report->version, &report->load,
-                                                 report->time_s),
-                        before, report->stamp);
+    cluster_view_add_report (host, report->version, &report->pools,
+                             &report->load, report->time_s);
+    cluster_view_stamp (host, before, report->stamp);
+    add_margins (&own, host);
     if (!has_sender && report->has_monitor && !report->sends_no_mails) {
       has_sender = true;
       view->mails_elsewhere = !is_me;
@@ -584,8 +579,8 @@ report_pool (const struct volume_conf *pair, const char *pool)
 
     if (i == me)
       continue;
-    vector_foreach (host, view.pools)
-      if (names_is_host (host->host, pair->nodes[i].name) &&
+    vector_foreach (host, view.hosts)
+      if (names_is_host (host->name, pair->nodes[i].name) &&
           vector_find (host->pools, name, pool) != NULL)
         found = vector_find (host->pools, name, pool);
     pool_facts_set (&facts, found);

@@ -55,7 +55,7 @@ add_host (struct saved_view *view, const char *host,
           const struct pair_answer *answer,
           const struct maintenance *maintenance)
 {
-  const struct view_host item = {
+  struct world_host item = {
     .name = lists_copy_text (host),
     .state = lists_copy_text (answer->exists ? "up" : "unknown"),
     .maintenance = maintenance_has_host (maintenance, host)
@@ -63,12 +63,10 @@ add_host (struct saved_view *view, const char *host,
       : NULL,
   };
 
+  if (answer->exists)
+    cluster_view_add_report (&item, answer->version, &answer->pools,
+                             &answer->load, answer->time_s);
   vector_add (&view->hosts, item);
-  if (!answer->exists)
-    return;
-  cluster_view_add_pools (view, host, &answer->pools);
-  cluster_view_add_system (view, host, answer->version, &answer->load,
-                           answer->time_s);
   rows_foreach (row, &answer->volumes)
     cluster_view_add_node (view, row->name, host, &row->facts, 0);
 }

@@ -49,63 +49,40 @@ cluster_view_add_volume (struct saved_view *view, const char *volume,
 }
 
 void
-cluster_view_add_pools (struct saved_view *view, const char *host,
-                        const struct pool_map *pools)
+cluster_view_add_report (struct world_host *host, const char *version,
+                         const struct pool_map *pools,
+                         const struct guest_load *load, uint64_t time_s)
 {
-  struct view_pools item = { .host = lists_copy_text (host) };
-
-  pool_map_set (&item.pools, pools);
-  vector_add (&view->pools, item);
-}
-
-struct view_system *
-cluster_view_add_system (struct saved_view *view, const char *host,
-                         const char *version, const struct guest_load *load,
-                         uint64_t time_s)
-{
-  struct view_system system = { .host = lists_copy_text (host),
-                                .version = lists_copy_text (version),
-                                .has_clock = time_s != 0 };
-
-  if (system.has_clock)
-    system.clock_offset_s = (int64_t) time_s - time (NULL);
-  guest_load_set (&system.load, load);
-  vector_add (&view->systems, system);
-  return &view->systems.at[view->systems.count - 1];
+  lists_set_text (&host->version, version);
+  pool_map_set (&host->pools, pools);
+  guest_load_set (&host->load, load);
+  host->has_clock = time_s != 0;
+  host->clock_offset_s = host->has_clock ? (int64_t) time_s - time (NULL) : 0;
 }
 
 void
-cluster_view_stamp (struct view_system *system, const struct saved_view *before,
+cluster_view_stamp (struct world_host *host, const struct saved_view *before,
                     uint64_t stamp)
 {
-  const struct view_system *last = vector_find (before->systems, host,
-                                                system->host);
+  const struct world_host *last = vector_find (before->hosts, name, host->name);
 
-  system->seen_ms = stamp != 0 && last != NULL && last->stamp == stamp
+  host->seen_ms = stamp != 0 && last != NULL && last->stamp == stamp
     ? last->seen_ms
     : clock_ms ();
-  system->stamp = stamp;
-  system->has_age = true;
+  host->stamp = stamp;
+  host->has_age = true;
 }
 
 /* ------------------------------------------------------------------ reading */
 
 /* The record has names in lower case, and without a domain. */
-const struct view_host *
+struct world_host *
 cluster_view_find_host (const struct saved_view *view, const char *name)
 {
   vector_foreach (host, view->hosts)
     if (names_is_host (host->name, name))
       return host;
   return NULL;
-}
-
-struct pool_map
-cluster_view_pools_of (const struct saved_view *view, const char *host)
-{
-  const struct view_pools *found = vector_find (view->pools, host, host);
-
-  return found != NULL ? found->pools : (struct pool_map){};
 }
 
 uint64_t

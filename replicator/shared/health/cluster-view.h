@@ -28,26 +28,20 @@ void cluster_view_add_node (struct saved_view *view, const char *volume,
                             uint64_t bytes);
 void cluster_view_add_volume (struct saved_view *view, const char *volume,
                               const struct copy_facts *facts, uint64_t seen_ms);
-void cluster_view_add_pools (struct saved_view *view, const char *host,
-                             const struct pool_map *pools);
-/* TIME_S is from the clock of HOST; 0: unknown.  Returns the new item. */
-struct view_system *cluster_view_add_system (struct saved_view *view,
-                                             const char *host,
-                                             const char *version,
-                                             const struct guest_load *load,
-                                             uint64_t time_s);
-/* Notes that the report of a host has STAMP, which changes with each report.
- * Its "seen_ms" may come from the view BEFORE.  So an age needs only the clock
- * of this host.
+/* The same for HOST.  TIME_S is from its clock; 0: unknown. */
+void cluster_view_add_report (struct world_host *host, const char *version,
+                              const struct pool_map *pools,
+                              const struct guest_load *load, uint64_t time_s);
+/* Notes that the report of HOST has STAMP, which changes with each report.  Its
+ * "seen_ms" may come from the view BEFORE.  So an age needs only the clock of this
+ * host.
  */
-void cluster_view_stamp (struct view_system *system,
+void cluster_view_stamp (struct world_host *host,
                          const struct saved_view *before, uint64_t stamp);
 
 /* Returns the host NAME of pair.conf, or NULL. */
-const struct view_host *cluster_view_find_host (const struct saved_view *view,
-                                                const char *name);
-struct pool_map cluster_view_pools_of (const struct saved_view *view,
-                                       const char *host);
+struct world_host *cluster_view_find_host (const struct saved_view *view,
+                                           const char *name);
 uint64_t cluster_view_age_s (uint64_t seen_ms);
 
 #endif /* DUET_CLUSTER_VIEW_H */

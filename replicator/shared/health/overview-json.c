@@ -5,7 +5,6 @@
 #include "overview.h"
 
 #include "base/json-lists.h"
-#include "cluster-view.h"
 #include "findings-json.h"
 
 /* ------------------------------------------------------------------ verdict */
@@ -127,53 +126,25 @@ list_jobs (const struct world *world)
   return list;
 }
 
-static void
-add_system (json_t *json, const struct view_system *system)
-{
-  json_object_set_new (json, "version", text_json (system->version));
-  json_object_set_new (json, "load",
-                       schema_render (AS (guest_load, &system->load)));
-  if (system->has_clock)
-    json_object_set_new (json, "clock_offset_s",
-                         json_integer (system->clock_offset_s));
-  if (system->has_age)
-    set_number (json, "report_age_s", cluster_view_age_s (system->seen_ms));
-}
-
 /* The page also shows what decides nothing, as the host has reported it. */
 static json_t *
 describe_host (const struct overview *overview, size_t i)
 {
-  static const struct view_host unknown = { .state = "unknown" };
-  const struct world_host *host = &overview->world.hosts[i];
-  const struct saved_view *view = &overview->sources.view;
-  const struct view_host *saved = cluster_view_find_host (view, host->name);
-  const struct view_system *system = vector_find (view->systems, host,
-                                                  host->name);
-  struct pool_map pools = {};
+  struct world_host host = overview->world.hosts[i];
   AUTO (strings,
         addresses) = lists_split (overview->sources.pair->nodes[i].address);
   enum fact fits = overview->verdict.rebuild_fits[i];
-
-  if (saved == NULL)
-    saved = &unknown;
-  if (host->pool_count > 0)
-    pools = cluster_view_pools_of (view, host->name);
   json_t *json = json_pack (
-    "{s:s, s:o, s:s, s:o?, s:o, s:o?, s:o*, s:o*, s:o*}", "host", host->name,
-    "addresses", schema_render (AS (strings, &addresses)), "state",
-    host->is_up == FACT_NO ? "away" : saved->state, "copies",
-    saved->has_copies ? number_json (saved->copies) : NULL, "pools",
-    schema_render (AS (pool_map, &pools)), "rebuild_fits",
-    fits != FACT_UNKNOWN ? json_boolean (fits == FACT_YES) : NULL,
-    "maintenance",
-    saved->maintenance != NULL ? json_loads (saved->maintenance, 0, NULL)
-                               : NULL,
-    "returning", saved->is_returning ? json_true () : NULL, "this",
-    host->is_this ? json_true () : NULL);
+    "{s:o, s:n, s:{}, s:o?, s:o*, s:o*}", "addresses",
+    schema_render (AS (strings, &addresses)), "copies", "pools", "rebuild_fits",
+    fits != FACT_UNKNOWN ? json_boolean (fits == FACT_YES) : NULL, "this",
+    host.is_this ? json_true () : NULL, "report_age_s",
+    host.has_age ? number_json (host.report_age_s) : NULL);
 
-  if (system != NULL)
-    add_system (json, system);
+  host.id = NULL;
+  host.stamp = 0;
+  host.has_age = false;
+  json_object_update_new (json, schema_render (AS (world_host, &host)));
   return json;
 }
 
@@ -226,9 +197,9 @@ render_summary (const void *at)
   uint64_t free_bytes = 0, total_bytes = 0;
 
   for (size_t i = 0; i < world->host_count; i++)
-    for (size_t j = 0; j < world->hosts[i].pool_count; j++) {
-      free_bytes += world->hosts[i].pools[j].free_bytes;
-      total_bytes += world->hosts[i].pools[j].total_bytes;
+    vector_foreach (pool, world->hosts[i].pools) {
+      free_bytes += pool->free_bytes;
+      total_bytes += pool->total_bytes;
     }
   set_number (json, "hosts", world->host_count);
   set_number (json, "volumes", world->volume_count);

@@ -49,9 +49,9 @@ find_pool_of_folder (const struct world_host *host,
   if (path == NULL || strncmp (subject, host->name, length) != 0 ||
       subject[length] != ':')
     return NULL;
-  for (size_t i = 0; i < host->pool_count; i++)
-    if (is_below (path, host->pools[i].folder))
-      return host->pools[i].name;
+  vector_foreach (pool, host->pools)
+    if (pool->folder != NULL && is_below (path, pool->folder))
+      return pool->name;
   return NULL;
 }
 

@@ -32,9 +32,7 @@ measure (const struct world *world, const char *name)
   struct room room = { .margin_bytes = INT64_MAX };
 
   for (size_t i = 0; i < world->host_count; i++)
-    for (size_t j = 0; j < world->hosts[i].pool_count; j++) {
-      const struct world_pool *pool = &world->hosts[i].pools[j];
-
+    vector_foreach (pool, world->hosts[i].pools) {
       if (pool->total_bytes == 0 || strcmp (pool->name, name) != 0)
         continue;
       room.hosts++;
@@ -104,8 +102,8 @@ can_rebuild (const struct world *world, const struct world_host *host)
 {
   if (!knows_margins (world))
     return FACT_UNKNOWN;
-  for (size_t i = 0; i < host->pool_count; i++)
-    if (host->pools[i].margin_bytes < 0)
+  vector_foreach (pool, host->pools)
+    if (pool->margin_bytes < 0)
       return FACT_NO;
   return FACT_YES;
 }
@@ -117,7 +115,7 @@ verdict_measure_room (struct verdict *verdict, const struct world *world)
     const struct world_host *host = &world->hosts[i];
 
     verdict->rebuild_fits[i] = can_rebuild (world, host);
-    for (size_t j = 0; j < host->pool_count; j++)
-      add_pool (verdict, world, host->pools[j].name);
+    vector_foreach (pool, host->pools)
+      add_pool (verdict, world, pool->name);
   }
 }

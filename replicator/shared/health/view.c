@@ -19,30 +19,18 @@ static SCHEMA_STRUCT (view_nodes, TUPLE, FIELD (volume, NULL),
 #undef SELF
 static SCHEMA_VECTOR (view_node_map, MAP, view_nodes);
 
-#define SELF view_system
-static SCHEMA_STRUCT (
-  view_system, OBJECT, FIELD_KEY (host), FIELD (version, "version", ALWAYS),
-  FIELD_OF (guest_load, load, "load"),
+#define SELF world_host
+SCHEMA_STRUCT (
+  world_host, OBJECT, FIELD (name, "host", ALWAYS), FIELD (id, "id"),
+  FIELD (state, "state"), FIELD (copies, "copies", KNOWN_IF (has_copies)),
+  FIELD_RAW (maintenance, "maintenance"), FIELD (is_returning, "returning"),
+  FIELD (is_member, "etcd", KNOWN_IF (knows_member)),
+  FIELD (version, "version", .keeps_null = true),
   FIELD (clock_offset_s, "clock_offset_s", KNOWN_IF (has_clock)),
-  FIELD (stamp, "stamp"), FIELD (seen_ms, "seen_ms", KNOWN_IF (has_age)));
+  FIELD (stamp, "stamp"), FIELD (seen_ms, "seen_ms", KNOWN_IF (has_age)),
+  FIELD_OF (pool_map, pools, "pools"), FIELD_OF (guest_load, load, "load"));
 #undef SELF
-static SCHEMA_VECTOR (view_systems, MAP, view_system);
-
-#define SELF view_host
-static SCHEMA_STRUCT (view_host, OBJECT, FIELD (name, "host", ALWAYS),
-                      FIELD (id, "id"), FIELD (state, "state"),
-                      FIELD (copies, "copies", KNOWN_IF (has_copies)),
-                      FIELD_RAW (maintenance, "maintenance"),
-                      FIELD (is_returning, "returning"),
-                      FIELD (is_member, "etcd", KNOWN_IF (knows_member)));
-#undef SELF
-SCHEMA_VECTOR (view_hosts, LIST, view_host);
-
-#define SELF view_pools
-static SCHEMA_STRUCT (view_pools, TUPLE, FIELD (host, NULL),
-                      FIELD_OF (pool_map, pools, NULL));
-#undef SELF
-static SCHEMA_VECTOR (view_pool_map, MAP, view_pools);
+SCHEMA_VECTOR (view_hosts, LIST, world_host);
 
 #define SELF view_job
 static SCHEMA_STRUCT (view_job, OBJECT, FIELD_KEY (key),
@@ -68,9 +56,7 @@ SCHEMA_STRUCT (saved_view, OBJECT, FIELD_EXISTS (exists),
                FIELD_OF (view_copies, volumes, "volumes",
                          KNOWN_IF (has_volumes)),
                FIELD_OF (view_node_map, nodes, "nodes"),
-               FIELD_OF (view_systems, systems, "systems"),
                FIELD_OF (view_hosts, hosts, "hosts"),
-               FIELD_OF (view_pool_map, pools, "pools"),
                FIELD_OF (view_jobs, jobs, "jobs", ALWAYS),
                FIELD_OF (counts, progress, "progress"),
                FIELD_OF (view_queue, queue, "queue"),

@@ -7,6 +7,7 @@
 #define DUET_VIEW_H
 
 #include "rows.h"
+#include "world.h"
 
 /* What one host has reported about its copy. */
 struct view_copy {
@@ -22,29 +23,6 @@ VECTOR (view_copies, struct view_copy);
 struct view_nodes {
   const char *volume;
   struct view_copies hosts;
-};
-
-struct view_system {
-  const char *host, *version;
-  struct guest_load load;
-  int64_t clock_offset_s;
-  bool has_clock, has_age;
-  uint64_t stamp, seen_ms; /* of its report, and when that was new */
-};
-
-/* As "duetctl host --json" prints it. */
-struct view_host {
-  const char *name, *id;
-  const char *state;       /* up, leaving, away or unknown */
-  const char *maintenance; /* NULL, or the text of duetctl/host/maintenance.h */
-  uint64_t copies;
-  bool has_copies, is_returning;
-  bool knows_member, is_member; /* of etcd; only that command sets them */
-};
-
-struct view_pools {
-  const char *host;
-  struct pool_map pools;
 };
 
 /* A job, or the notice of one (duetctl/host/notice.h). */
@@ -64,9 +42,7 @@ struct view_queue {
 };
 
 VECTOR (view_node_map, struct view_nodes);
-VECTOR (view_systems, struct view_system);
-VECTOR (view_hosts, struct view_host);
-VECTOR (view_pool_map, struct view_pools);
+VECTOR (view_hosts, struct world_host);
 VECTOR (view_jobs, struct view_job);
 VECTOR (view_notices, struct view_job);
 
@@ -76,9 +52,7 @@ struct saved_view {
   bool has_volumes;           /* false if etcd could not be read */
   struct view_copies volumes; /* from the node that serves */
   struct view_node_map nodes;
-  struct view_systems systems;
   struct view_hosts hosts;
-  struct view_pool_map pools;
   struct view_jobs jobs;
   struct counts progress; /* since when each job has had its present progress */
   struct view_queue queue;
@@ -126,6 +100,7 @@ struct pair_answer {
   struct guest_load load;
 };
 
+SCHEMA_DECLARE (world_host);
 SCHEMA_DECLARE (view_hosts);
 SCHEMA_DECLARE (view_jobs);
 SCHEMA_DECLARE (view_notices);

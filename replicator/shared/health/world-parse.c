@@ -21,61 +21,33 @@ allocate (size_t count, size_t size)
 
 /* -------------------------------------------------------------------- hosts */
 
-static struct world_pool
-parse_pool (const struct pool_facts *pool)
-{
-  return (struct world_pool){
-    .name = pool->name,
-    .folder = pool->folder != NULL ? pool->folder : "",
-    .state = pool->state_name,
-    .is_measured = pool->has_total,
-    .free_bytes = pool->free_bytes,
-    .total_bytes = pool->total_bytes,
-    .has_margin = pool->has_margin,
-    .margin_bytes = pool->margin_bytes,
-  };
-}
-
-static enum fact
-parse_is_up (const struct view_host *saved)
-{
-  if (saved == NULL || strcmp (saved->state, "unknown") == 0)
-    return FACT_UNKNOWN;
-  return strcmp (saved->state, "away") == 0 ? FACT_NO : FACT_YES;
-}
-
+/* HOST borrows from the view. */
 static void
 parse_host (struct world_host *host, const struct world_sources *sources,
             const struct conf_node *node)
 {
-  const struct saved_view *view = &sources->view;
-  const struct view_host *saved = cluster_view_find_host (view, node->name);
-  const char *name = saved != NULL ? saved->name : node->name;
-  const struct view_system *system = vector_find (view->systems, host, name);
-  const struct count *absence = vector_find (sources->absences, key, name);
-  const struct pool_map pools = cluster_view_pools_of (view, name);
-  bool is_silent = silent_hosts_have (&sources->silent, node->name);
+  const struct world_host *saved = cluster_view_find_host (&sources->view,
+                                                           node->name);
 
-  *host = (struct world_host){
-    .name = name,
-    .is_up = is_silent ? FACT_NO : parse_is_up (saved),
-    .is_in_maintenance = saved != NULL && saved->maintenance != NULL,
-    .is_silent = is_silent,
-    .is_returning = saved != NULL && saved->is_returning,
-    .is_back = absence != NULL &&
-      clock_ms () - absence->value < WORLD_BACK_S * 1000,
-  };
-  if (system != NULL) {
-    host->version = system->version;
-    host->report_age_s = system->has_age ? cluster_view_age_s (system->seen_ms)
-                                         : 0;
-    host->has_clock = system->has_clock;
-    host->clock_offset_s = system->clock_offset_s;
-  }
+  *host = saved != NULL
+    ? *saved
+    : (struct world_host){ .name = node->name, .state = "unknown" };
+  const struct count *absence = vector_find (sources->absences, key,
+                                             host->name);
+
+  host->is_silent = silent_hosts_have (&sources->silent, node->name);
+  if (host->is_silent)
+    host->state = "away";
+  host->is_up = strcmp (host->state, "away") == 0 ? FACT_NO
+    : strcmp (host->state, "unknown") == 0        ? FACT_UNKNOWN
+                                                  : FACT_YES;
+  host->is_in_maintenance = host->maintenance != NULL;
+  host->is_back = absence != NULL &&
+    clock_ms () - absence->value < WORLD_BACK_S * 1000;
+  host->report_age_s = host->has_age ? cluster_view_age_s (host->seen_ms) : 0;
   /* The last report of a host that is down says nothing about its disks. */
-  vector_foreach (pool, pools)
-    if (host->is_up != FACT_NO && host->pool_count < WORLD_POOLS)
-      host->pools[host->pool_count++] = parse_pool (pool);
+  if (host->is_up == FACT_NO)
+    host->pools = (struct pool_map){};
 }
 
 static void

@@ -8,10 +8,9 @@
 #define DUET_WORLD_H
 
 #include "conf/conf.h"
-#include "findings.h"
+#include "items.h"
 
 enum {
-  WORLD_POOLS = 32,
   WORLD_MEMBERS = 16,
   WORLD_AGE_S = 60, /* an older report leaves the state of its nodes unknown */
   /* The monitor runs each minute, and the reports lag half a minute more. */
@@ -20,29 +19,26 @@ enum {
 
 enum fact { FACT_UNKNOWN, FACT_NO, FACT_YES };
 
-struct world_pool {
-  const char *name, *folder;
-  const char *state; /* of its last check; NULL: unknown */
-  bool is_measured;
-  uint64_t free_bytes, total_bytes; /* 0 if they are unknown */
-  /* The room that a rebuild of this host's copies would leave, or lack. */
-  bool has_margin;
-  int64_t margin_bytes;
-};
-
+/* All facts about a host.  Its table is in view.c. */
 struct world_host {
-  const char *name;
-  const char *version; /* NULL: unknown */
+  const char *name, *id;
+  const char *state;       /* as reported: up, leaving, away or unknown */
+  const char *version;     /* NULL: it has no report */
+  const char *maintenance; /* NULL, or the text of duetctl/host/maintenance.h */
+  bool is_returning; /* some reports are older than the maintenance's end */
+  uint64_t copies;
+  bool has_copies, has_clock, has_age;
+  bool knows_member, is_member; /* of etcd; only "duetctl host" sets them */
+  int64_t clock_offset_s;       /* from the clock of this host */
+  uint64_t stamp, seen_ms;      /* of its report, and when that was new */
+  struct pool_map pools;        /* in the world, none while it is down */
+  struct guest_load load;
+  /* These are not saved.  world_parse sets them. */
   enum fact is_up;
   bool is_this, is_in_maintenance;
   bool is_silent;        /* it has just failed to answer on each path */
-  bool is_returning;     /* some reports are older than the maintenance's end */
   bool is_back;          /* it was down less than WORLD_BACK_S ago */
   uint64_t report_age_s; /* of its pools and copies; 0: it was just asked */
-  bool has_clock;
-  int64_t clock_offset_s;               /* from the clock of this host */
-  struct world_pool pools[WORLD_POOLS]; /* none while it is down */
-  size_t pool_count;
 };
 
 struct world_copy {

@@ -57,16 +57,17 @@ def report(problems=(), jobs=(), beta='up', gamma=None, part='cluster', **more):
               'used_bytes': 20 * GIB}
     load = {'read_bytes_per_second': 30 << 20,
             'write_bytes_per_second': 7 << 20}
+    busy = {'version': '', 'load': {**load, 'volumes': {'vm1': load}}}
     store(part, {
         **more, 'problems': problems, 'jobs': jobs,
         'volumes': {'vm%d' % n: volume for n in range(3)},
-        'systems': {'alpha': {'load': {**load, 'volumes': {'vm1': load}}}},
         'hosts': [{'host': name, 'state': 'up', 'copies': 3 * (n < 2),
+                   'pools': {'default': {'mounted': True,
+                                         'total_bytes': 900 * GIB,
+                                         'free_bytes': (n + 1) * 200 * GIB}},
+                   **(busy if name == 'alpha' else {}),
                    **(gamma if gamma and name == 'gamma' else {})}
-                  for n, name in enumerate(NAMES)],
-        'pools': {name: {'default': {'mounted': True, 'total_bytes': 900 * GIB,
-                                     'free_bytes': (n + 1) * 200 * GIB}}
-                  for n, name in enumerate(NAMES)}})
+                  for n, name in enumerate(NAMES)]})
     store('etcd', {
         'writable': True,
         'members': [{'host': name, 'state': beta if name == 'beta' else 'up'}
