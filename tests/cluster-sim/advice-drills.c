@@ -191,9 +191,15 @@ keep_two_hosts (struct node *node)
   return from_health (host);
 }
 
+/* Plain reports would fill it much sooner. */
 static json_t *
 fill_etcd (struct node *node)
 {
+  process_sleep (30 * SECOND);
+  key_foreach (key, world.etcd)
+    require (key->expires_ms <= world.now_ms ||
+               strstr (json_string_value (key->text), "\"copies\"") == NULL,
+             "etcd: the report %s is not compressed", key->name);
   world.etcd->full_until_ms = world.now_ms + FOREVER_MS;
   return from_health (node->host);
 }
@@ -258,6 +264,22 @@ keep_superseded_copy (struct node *node)
   return from_health (other);
 }
 
+/* The copy that stays has a bad block, and somebody stops its repair. */
+static json_t *
+cancel_comparison (struct node *node)
+{
+  node->peer->data->bad_blocks |= 1u << world_write (node->volume);
+  struct process *move = command (node->host, "move %s --from=%s", node->name,
+                                  node->host->name);
+
+  for (; !move->is_done; process_sleep (1))
+    for (struct node *one = node; one != NULL;
+         one = one == node ? node->peer : NULL)
+      if (is_true (one->verify, "active"))
+        one->verify = json_pack ("{s:s}", "ended", "it was stopped");
+  return from_refusal (move);
+}
+
 /* The second kind is advised when the command has asked for the new disk. */
 static json_t *
 break_disk (struct node *node)
@@ -295,19 +317,19 @@ static json_t *(*const situations[ADVICE_COUNT]) (struct node *) = {
   [ADVICE_APPLY] = change_address,
   [ADVICE_EDIT_ADDRESSES] = change_address,
   [ADVICE_DELETE_VOLUME] = lose_etcd_during_creation,
+  [ADVICE_VERIFY] = cancel_comparison,
   [ADVICE_DELETE_FILES] = keep_superseded_copy,
   [ADVICE_REPLACE_DISK] = break_disk,
   [ADVICE_CONTINUE_REPLACEMENT] = break_disk,
 };
 
 /* The model lacks these situations.  long-cluster-advice runs the first kind,
- * and long-recovery-page-cluster the other two commands.
+ * and long-recovery-page-cluster the second one.
  */
 static bool
 needs_whole_hosts (enum advice_id id)
 {
-  return id == ADVICE_REBUILD || id == ADVICE_VERIFY ||
-    id == ADVICE_TRUST_NAMES;
+  return id == ADVICE_REBUILD || id == ADVICE_TRUST_NAMES;
 }
 
 /* Returns the command of STEP, with values for the words in capital letters. */

@@ -6,9 +6,6 @@
 #include "world.h"
 
 #define RECORD_KEY CLUSTER_PREFIX "state/record"
-#define key_foreach(one, etcd)               \
-  for (struct model_key *one = (etcd)->keys; \
-       one < (etcd)->keys + (etcd)->key_count; one++)
 
 enum { LATE_MAX = 32 };
 

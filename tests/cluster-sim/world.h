@@ -141,6 +141,9 @@ struct etcd {
   bool has_seen_refusal;
 };
 
+#define key_foreach(one, etcd)               \
+  for (struct model_key *one = (etcd)->keys; \
+       one < (etcd)->keys + (etcd)->key_count; one++)
 #define member_foreach(one, etcd)            \
   for (struct member *one = (etcd)->members; \
        one < (etcd)->members + (etcd)->member_count; one++)

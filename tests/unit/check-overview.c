@@ -207,6 +207,23 @@ START_TEST (an_old_report_leaves_its_copies_unknown)
 }
 END_TEST
 
+/* The proxy here can stall, although the copies are elsewhere. */
+START_TEST (a_report_adds_to_the_findings_of_this_host)
+{
+  AUTO (volume_row, row) = {};
+  AUTO (copy_facts, report) = {};
+
+  schema_take (AS (volume_row, &row),
+               parse ("{'problems': [{'kind': 'stalled', 'text': 'a'}]}"));
+  schema_take (AS (copy_facts, &report),
+               parse ("{'problems': [{'kind': 'degraded', 'text': 'b'}]}"));
+  row.is_elsewhere = true;
+  rows_add_report (&row, NULL, &report, NULL);
+  ck_assert_ptr_nonnull (findings_find (&row.facts.findings, "stalled", ""));
+  ck_assert_ptr_nonnull (findings_find (&row.facts.findings, "degraded", ""));
+}
+END_TEST
+
 /* The times are milliseconds after the run began to ask. */
 static const struct {
   int until_ms, ended_ms;
@@ -254,6 +271,7 @@ main (void)
   tcase_add_loop_test (tests, an_old_report_leaves_its_copies_unknown, 0, 2);
   tcase_add_loop_test (tests, a_notice_counts_until_the_run_after_its_end, 0,
                        sizeof notices / sizeof notices[0]);
+  tcase_add_test (tests, a_report_adds_to_the_findings_of_this_host);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

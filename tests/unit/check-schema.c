@@ -173,7 +173,8 @@ START_TEST (nested_parts_keep_their_keys)
   ck_assert (schema_read (AS (outer, &outer), text));
   ck_assert (outer.id == 0xffffffffffffff01 && outer.offset == -2);
   ck_assert (outer.is_small);
-  ck_assert_str_eq (outer.map.at[1].key, "a");
+  ck_assert (vector_find (outer.map, key, "a") == &outer.map.at[1]);
+  ck_assert_ptr_null (vector_find (outer.map, key, NULL));
   ck_assert_str_eq (outer.unknown, "{\"newer\":1}");
   char *again = schema_dump (AS (outer, &outer));
 

@@ -49,9 +49,12 @@ task_describe (enum task_kind kind)
 bool
 task_read (const char *volume, enum task_kind kind, struct schema_ref task)
 {
-  if (files_load (task_path (volume, kind), task))
+  CLEANUP_FREE char *text = files_load_text (task_path (volume, kind));
+
+  if (text != NULL && text[strspn (text, " \t\r\n")] == '{' &&
+      schema_read (task, text))
     return true;
-  return task_exists (volume, kind) && schema_read (task, "{}");
+  return schema_read (task, task_exists (volume, kind) ? "{}" : NULL);
 }
 
 bool

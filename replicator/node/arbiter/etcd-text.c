@@ -184,19 +184,6 @@ load (const char *text, size_t size)
   return json_loadb (text, size, JSON_REJECT_DUPLICATES, NULL);
 }
 
-json_t *
-etcd_decode_json (const json_t *coded)
-{
-  size_t size = json_string_length (coded);
-  uint8_t *text = malloc (size + 1);
-  json_t *json = text != NULL && hear_bytes (coded, text, size, &size)
-    ? load ((const char *) text, size)
-    : NULL;
-
-  free (text);
-  return json;
-}
-
 const char *
 etcd_parse_any (const char *text, size_t size, struct etcd_header *header,
                 json_t **answer)

@@ -83,11 +83,8 @@ const char *etcd_parse_renewal (const char *text, size_t size,
 const char *etcd_parse_members (const char *text, size_t size,
                                 struct etcd_header *header, json_t **answer);
 
-/* Convert between a text and its form in the gateway.  The second function
- * expects JSON in the text.  Both return NULL after an error.
- */
+/* Converts a text to its form in the gateway.  Returns NULL after an error. */
 json_t *etcd_encode (const char *text);
-json_t *etcd_decode_json (const json_t *coded);
 
 /* Returns the error in an answer, as text for a log.  It may be empty. */
 void etcd_parse_refusal (const char *text, size_t size,

@@ -39,9 +39,11 @@ void *
 vector_find_at (void *at, size_t count, size_t size, const char *const *first,
                 const char *text)
 {
-  for (size_t i = 0; i < count; i++)
-    if (strcmp (*(const char *const *) ((const char *) first + i * size),
-                text) == 0)
+  for (size_t i = 0; i < count && text != NULL; i++) {
+    const char *key = *(const char *const *) ((const char *) first + i * size);
+
+    if (key != NULL && strcmp (key, text) == 0)
       return (char *) at + i * size;
+  }
   return NULL;
 }

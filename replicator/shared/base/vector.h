@@ -31,6 +31,7 @@
   vector_close_gap ((list)->at, &(list)->count, sizeof *(list)->at, i)
 
 /* Returns the first item whose FIELD, a "const char *", equals TEXT, or NULL.
+ * A text that is NULL equals nothing.
  */
 #define vector_find(list, field, text)                        \
   vector_find_at ((list).at, (list).count, sizeof *(list).at, \

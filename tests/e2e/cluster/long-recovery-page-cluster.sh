@@ -224,7 +224,8 @@ wait_for 150 'journal_of alpha -u duetproxy@disk | grep "restart counter" ||
   ! sleep 2' || fail 'the start of the proxy does not end'
 journal_of alpha -u duetproxy@disk | grep status=75 > /dev/null ||
   fail "$(journal_of alpha -u duetproxy@disk)"
-at alpha 'touch /run/duet-trust-names'
+at alpha "$(journal_of alpha -u duetproxy@disk |
+  grep -oP 'you can run: \K\S+ \S+[^. ]' | tail -n 1)"
 wait_for 60 'on_machine alpha pgrep -x duetproxy'
 give_power beta
 give_power gamma

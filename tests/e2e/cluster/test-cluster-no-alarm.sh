@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Without a fault, these commands raise no problem on any host while they run,
-# neither in "health" nor on the page: the restarts of an upgrade, a deletion, a
+# neither in "health" nor on the page: an upgrade, a restart, a deletion, a
 # switchover, a snapshot, a move, a rebalance, and a reboot in a maintenance.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
@@ -46,6 +46,13 @@ calmly ()
   no_alarm alpha beta gamma
 }
 
+# replace_plugin HOST: as a new package does.
+replace_plugin ()
+{
+  on_machine "$1" sh -c 'cd /usr/lib/*/nbdkit/plugins &&
+    cp nbdkit-duet-plugin.so new && mv new nbdkit-duet-plugin.so'
+}
+
 # restart_and_delete HOST...: the first host deletes the volume "old".
 restart_and_delete ()
 {
@@ -54,7 +61,10 @@ restart_and_delete ()
     watch_health "$name"
     watch_page "$name"
   done
-  calmly alpha restart
+  replace_plugin alpha
+  calmly alpha upgrade
+  grep -q '^restart: vm[12] on alpha$' "$(root_of beta)/root/verdicts" ||
+    fail 'health has not shown the upgrade'
   calmly beta restart
   grep -q '^restart: vm[12] on beta$' "$(root_of alpha)/root/verdicts" ||
     fail 'health has not shown the restart'
