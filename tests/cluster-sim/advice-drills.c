@@ -399,5 +399,7 @@ follow_printed_advice (struct node *node)
     delete_files (step);
   else if (step != NULL)
     run_as_printed (step);
+  require (wanted != ADVICE_VERIFY || node->peer->data->bad_blocks == 0,
+           "advice: the verify has not repaired the block");
   recovery_end_faults ();
 }

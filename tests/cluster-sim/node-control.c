@@ -89,7 +89,7 @@ describe (struct node *node)
   return json_pack (
     "{s:s, s:s, s:s*, s:b, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o},"
     " s:{s:b, s:b, s:s}, s:{s:o}, s:o*,"
-    " s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:O*, s:i}",
+    " s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:O*, s:i, s:s}",
     "state", state_of (node), "reason", reason_of (node), "reason_id",
     reason_name (reason_of_text (reason_of (node))), "serving", serves, "ready",
     serves, "healthy", node->state == NODE_IN_SYNC || node->state == NODE_SOLO,
@@ -104,7 +104,8 @@ describe (struct node *node)
     count_missing (node) + (peer != NULL ? count_missing (peer) : 0),
     "unreadable", "ranges", list_ranges (node->unreadable_blocks), "arbiter",
     "reached", has_etcd, "reason", has_etcd ? NULL : "no answer", "compared",
-    node->verify, "direct_connections", queue_count_direct_clients (node));
+    node->verify, "direct_connections", queue_count_direct_clients (node),
+    "node_name", node->host->name);
 }
 
 /* ---------------------------------------------------------------- snapshots */

@@ -515,7 +515,7 @@ rules_check_status (const struct job *job, int status)
   else if (!is_word (job->verb, "pool") && !is_word (job->verb, "witness") &&
            !is_word (job->verb, "rebalance") && !is_word (job->verb, "pause") &&
            !is_word (job->verb, "resume") && !is_word (job->verb, "restart") &&
-           !is_word (job->verb, "switchover"))
+           !is_word (job->verb, "switchover") && !is_word (job->verb, "verify"))
     check_volume_status (job, status);
 }
 
