@@ -566,6 +566,8 @@ cluster_change_volume (const struct volume_request *request)
       is_volume (request->name) !=
         view_find_volume (&cluster, request->name, work.key))
     sync_host (&cluster);
+  if (!cluster.record.exists && !cluster_read (&cluster))
+    return fail_with (EXIT_UNREACHABLE, "nothing was changed.");
   if (request->size != NULL)
     return create_in_cluster (&cluster, &work);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (request->name);
