@@ -39,22 +39,6 @@ list_has_text (const json_t *list, const char *text)
   return false;
 }
 
-static inline bool
-list_has_number (const json_t *list, uint64_t number)
-{
-  list_foreach (one, list)
-    if ((uint64_t) json_integer_value (one) == number)
-      return true;
-  return false;
-}
-
-/* Returns 0 if LIST has no number at the index I. */
-static inline uint64_t
-list_number_at (const json_t *list, size_t i)
-{
-  return (uint64_t) json_integer_value (json_array_get (list, i));
-}
-
 /* Finds the object in LIST that has TEXT at KEY.  "" matches nothing. */
 static inline json_t *
 list_find (const json_t *list, const char *key, const char *text)
@@ -63,48 +47,6 @@ list_find (const json_t *list, const char *key, const char *text)
     if (text[0] != '\0' && strcmp (text_at (object, key), text) == 0)
       return object;
   return NULL;
-}
-
-/* Returns the value at KEY, which is set to FRESH if missing.  Frees FRESH. */
-static inline json_t *
-child_at (json_t *object, const char *key, json_t *fresh)
-{
-  if (json_object_get (object, key) == NULL)
-    json_object_set (object, key, fresh);
-  json_decref (fresh);
-  return json_object_get (object, key);
-}
-
-/* Sorts LIST.  COMPARE is for qsort, and gets pointers to two json_t pointers.
- */
-static inline void
-list_sort (json_t *list, int (*compare) (const void *, const void *))
-{
-  size_t count = json_array_size (list);
-  json_t **items = calloc (count + 1, sizeof (json_t *));
-
-  if (items == NULL)
-    abort ();
-  for (size_t i = 0; i < count; i++)
-    items[i] = json_incref (json_array_get (list, i));
-  qsort (items, count, sizeof (json_t *), compare);
-  for (size_t i = 0; i < count; i++)
-    json_array_set_new (list, i, items[i]);
-  free (items);
-}
-
-/* Splits a list with commas into an array. */
-static inline json_t *
-list_split (const char *list)
-{
-  json_t *words = json_array ();
-  char *copy = strdup (list), *rest = copy;
-
-  while (rest != NULL)
-    json_array_append_new (words,
-                           text_json (textfile_trim (strsep (&rest, ","))));
-  free (copy);
-  return words;
 }
 
 #endif /* DUET_JSON_LISTS_H */

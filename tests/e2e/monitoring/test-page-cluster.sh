@@ -57,7 +57,7 @@ def report(problems=(), jobs=(), beta='up', gamma=None, part='cluster', **more):
               'used_bytes': 20 * GIB}
     load = {'read_bytes_per_second': 30 << 20,
             'write_bytes_per_second': 7 << 20}
-    busy = {'version': '', 'load': {**load, 'volumes': {'vm1': load}}}
+    busy = {'version': '0.8.0', 'load': {**load, 'volumes': {'vm1': load}}}
     store(part, {
         **more, 'problems': problems, 'jobs': jobs,
         'volumes': {'vm%d' % n: volume for n in range(3)},
