@@ -59,6 +59,9 @@ done
 on_machine alpha systemd-run -q fio --name=guest --ioengine=nbd --rw=randrw \
   --uri='nbd+unix:///?socket=/run/duetproxy/vm1.sock' --bs=16k --rate=2m,1m \
   --size=16M --time_based --runtime=1h
+# This note appears when the reports have the data.
+wait_for 60 "duetctl_at gamma health; grep 'no third host' '$dir/says' ||
+  ! sleep 1" || fail "$(cat "$dir/says")"
 page_agrees well 0 '' gamma
 
 echo 'A stopped volume'
