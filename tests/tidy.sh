@@ -138,7 +138,8 @@ done < <(
 # duetctl and the health code keep their facts in structs.  Only these files may
 # use jansson, and they only parse or render.  The objects show the calls that
 # a header hides.
-renderers='health/(findings-json|overview-json|world-file)|status/meta-dump-json'
+renderers='health/(findings-json|overview-json|world-file)'
+renderers+='|status/meta-dump-json'
 complain_lines < <(
   {
     grep -rlE 'jansson|\bjson_[a-z_]+\b|-json\.h|json-[a-z]+\.h' \

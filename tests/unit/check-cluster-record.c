@@ -24,8 +24,8 @@ static const char *const records[] = {
   "}}, "
   "'volumes': {'k': {'name': 'v', 'pool': 'p', 'text': 'size=1M\\r\\n', "
   "'id': '0123456789abcdef', 'serial': 5, 'hosts': {'b': 0, 'a': 5}, "
-  "'filling': true, 'bytes': 7, 'first_size': 8, 'filled': 3, 'evicts': 5, " NEWER
-  ", "
+  "'filling': true, 'bytes': 7, 'first_size': 8, 'filled': 3, "
+  "'evicts': 5, " NEWER ", "
   "'next': {'owner': 'b', 'from': '', 'to': 'c', 'serial': 9, " NEWER "}, "
   "'moved': {'from': 'c', 'serial': 5, " NEWER "}, "
   "'replaced': {'c': {'node': 'fedcba9876543210', 'counter': 0, "

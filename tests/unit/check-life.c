@@ -101,7 +101,7 @@ run_command (struct model *model, enum life_command command, bool completes)
 
   /* Each command is a new process, which reads the catalog. */
   schema_parse (AS (entry, model->entry), before);
-  ck_assert (!old_mirror_rescue (model->entry));
+  ck_assert (!old_return_rescue (model->entry));
   enum life_phase next = life_next (life_phase (model->entry), command);
 
   if (next == LIFE_REFUSED) {
@@ -166,7 +166,7 @@ return_as_earlier_release (struct model *model)
   json_object_del (stored, "took_s");
   schema_take (AS (entry, model->entry), stored);
   model->is_ordinary = model->has_old_name = false;
-  old_mirror_rescue (model->entry);
+  old_return_rescue (model->entry);
   ck_assert_int_eq (life_phase (model->entry), LIFE_SAVE);
 }
 

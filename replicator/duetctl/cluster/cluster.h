@@ -14,6 +14,7 @@
 
 #include "duetctl/decide/place.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/maintenance.h"
 #include "duetctl/record/cluster-record.h"
 #include "duetctl/volume/volumes.h"
 #include "gateway.h"
@@ -317,9 +318,9 @@ int sync_lock (void);
 void sync_volumes (struct cluster *cluster);
 /* Stores the collected messages as the error of the volume KEY. */
 void sync_note_error (struct cluster *cluster, const char *key);
-void sync_forget_errors (struct cluster *cluster);
+void sync_note_forget (struct cluster *cluster);
 /* Notes that the units of NAME have yet to match its VOLUME.conf. */
-bool sync_write_task (const char *name);
+bool sync_note_task (const char *name);
 /* Writes NAME.conf for KEY, with a placement= for HOSTS and SERIAL. */
 bool sync_write_conf (const struct cluster *cluster, const char *key,
                       const char *name, struct counts hosts, uint64_t serial);

@@ -66,7 +66,7 @@ take_back (const struct cluster *cluster, const struct left_note *note)
 
   if (note->stays && !copy_files_rename_new (spare_of (cluster, note), file))
     return false;
-  return sync_write_task (volume->name);
+  return sync_note_task (volume->name);
 }
 
 /* The error must not keep this host from following the volume KEY. */

@@ -28,11 +28,6 @@ SCHEMA_STRUCT (request, OBJECT, FIELD (step, "step"), FIELD (volume, "volume"),
 SCHEMA_STRUCT (request_scan, OBJECT, FIELD (offset, "offset", .always = true));
 #undef SELF
 
-#define SELF request_empty
-SCHEMA_STRUCT (request_empty, OBJECT,
-               FIELD (is_empty, "empty", .always = true));
-#undef SELF
-
 #define SELF request_advance
 SCHEMA_STRUCT (request_advance, OBJECT,
                FIELD (is_locked, "locked", .always = true),

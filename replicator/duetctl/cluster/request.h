@@ -41,10 +41,6 @@ struct request_scan {
   uint64_t offset;
 };
 
-struct request_empty {
-  bool is_empty;
-};
-
 struct request_advance {
   bool is_locked, is_unfinished;
 };
@@ -68,7 +64,6 @@ SCHEMA_DECLARE (request_remains);
 SCHEMA_DECLARE (request_etcd);
 SCHEMA_DECLARE (request);
 SCHEMA_DECLARE (request_scan);
-SCHEMA_DECLARE (request_empty);
 SCHEMA_DECLARE (request_advance);
 
 /* Sends REQUEST to the other host NODE of CONF.  Returns false if there is no

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * spare-answers.c: tells the hosts of spares what this host's current copy has.
- 
  */
 #include "base/clock.h"
 #include "duetctl/host/await.h"

@@ -82,7 +82,7 @@ cluster_close (struct cluster *cluster)
   etcd_free (cluster->etcd);
   cluster_record_clear (&cluster->record);
   reports_clear (&cluster->reports);
-  sync_forget_errors (cluster);
+  sync_note_forget (cluster);
   gateway_members_clear (&cluster->members);
   counts_clear (&cluster->logins);
   free (cluster->view.volumes);

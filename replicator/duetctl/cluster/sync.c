@@ -30,40 +30,7 @@ sync_lock (void)
   return task_lock (".cluster", true);
 }
 
-void
-sync_note_error (struct cluster *cluster, const char *key)
-{
-  struct advice *advice = NULL;
-  CLEANUP_FREE char *text = complain_take_advised (&advice);
-
-  if (lists_get (cluster->errors, key) == NULL)
-    vector_add (&cluster->advice, NULL);
-  lists_set (&cluster->errors, key, text);
-  const struct pair *error = vector_find (cluster->errors, key, key);
-  struct advice **place = &cluster->advice.at[error - cluster->errors.at];
-
-  advice_free (place);
-  *place = advice;
-}
-
-void
-sync_forget_errors (struct cluster *cluster)
-{
-  vector_foreach (advice, cluster->advice)
-    advice_free (advice);
-  free (cluster->advice.at);
-  cluster->advice = (struct advice_list){};
-  pairs_clear (&cluster->errors);
-}
-
 #define has_error(cluster, key) (lists_get ((cluster)->errors, key) != NULL)
-
-/* The task has no content. */
-bool
-sync_write_task (const char *name)
-{
-  return task_write (name, TASK_PLACE, AS (pairs, &(struct pairs){}));
-}
 
 /* -------------------------------------------------------------- VOLUME.conf */
 
@@ -113,8 +80,7 @@ sync_write_conf (const struct cluster *cluster, const char *key,
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_FREE char *text = format_conf (cluster, key, name, hosts, serial);
 
-  return path != NULL && sync_write_task (name) &&
-    conf_files_write (path, text);
+  return path != NULL && sync_note_task (name) && conf_files_write (path, text);
 }
 
 bool
@@ -202,7 +168,7 @@ leave_staying_copy (const char *name)
 
   if (status.state.is_in_charge)
     return true;
-  return sync_write_task (name) && units_halt_node (name) &&
+  return sync_note_task (name) && units_halt_node (name) &&
     left_files_note (name, conf, true);
 }
 
@@ -626,7 +592,7 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
   if (!check_new_name (volume, request.new_name))
     return false;
   /* If the rename is undone, start_units must check the former name. */
-  if (!sync_write_task (volume->name) || !drop_waiting_clients (volume->name))
+  if (!sync_note_task (volume->name) || !drop_waiting_clients (volume->name))
     return false;
   if (entry_has_host (cluster_entry (cluster, key), cluster->me) &&
       !restart_prepare (volume->name, request.new_name, NULL))
@@ -648,7 +614,7 @@ finish_rename (const char *name, const char *new_name)
 {
   if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)))
     return rename_finish (name) == EXIT_OK && !task_exists (name, TASK_RENAME);
-  if (!sync_write_task (new_name))
+  if (!sync_note_task (new_name))
     return false;
   task_end (name, TASK_RENAME);
   return !task_exists (name, TASK_RENAME);
@@ -792,7 +758,7 @@ follow_record (struct cluster *cluster)
 void
 sync_volumes (struct cluster *cluster)
 {
-  sync_forget_errors (cluster);
+  sync_note_forget (cluster);
   complain_collect (true);
   while (cluster->record.exists && !follow_record (cluster))
     ;

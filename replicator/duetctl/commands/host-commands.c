@@ -187,10 +187,11 @@ static bool
 describe_data (const char *volume)
 {
   CLEANUP_LOCATION struct location location = location_find (volume);
-  struct request_empty answer = { location.is_here &&
-                                  location_is_empty (&location, 0) };
+  struct location_empty answer = { .is_answer = true,
+                                   .is_empty = location.is_here &&
+                                     location_is_empty (&location, 0) };
 
-  return reply (AS (request_empty, &answer));
+  return reply (AS (location_empty, &answer));
 }
 
 static bool

@@ -25,7 +25,10 @@ char *files_format (char text[PATH_MAX], const char *format, ...)
 #define ATTACH_UNIT(name) files_text ("duet-attach@%s.service", name)
 
 /* In a cluster: the last record that this host has followed. */
-#define CLUSTER_COPY   files_text ("%s/cluster.json", conf_folder ())
+#define CLUSTER_COPY          files_text ("%s/cluster.json", conf_folder ())
+/* It may not exist. */
+#define cluster_record_load() files_read (cluster_record, CLUSTER_COPY)
+
 /* The hosts, by id, with which this one has exchanged the keys for ssh. */
 #define CLUSTER_LOGINS files_text ("%s/cluster-logins.json", conf_folder ())
 

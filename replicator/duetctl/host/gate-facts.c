@@ -43,8 +43,10 @@ gate_facts_add_jobs (struct gate_question *question,
                      const struct cluster_record *record)
 {
   const struct conf_node *peer = volume_other_node (conf);
-  AUTO (maintenance, stored) = record->exists ? (struct maintenance){}
-                                              : maintenance_load ();
+  AUTO (maintenance, stored) = {};
+
+  if (!record->exists)
+    stored = maintenance_load ();
   const struct cluster_entry *entry = cluster_record_entry (
     record, id_text (conf->key, (char[ID_TEXT]){ "" }));
 

@@ -6,7 +6,7 @@
 #define DUET_DUETCTL_GATE_FACTS_H
 
 #include "duetctl/decide/gate.h"
-#include "duetctl/record/cluster-record.h"
+#include "maintenance.h"
 
 /* Returns what NODE knows about the two copies, and about etcd. */
 struct gate_question gate_facts_of_node (enum gate_step step,

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 
 #include "base/free-space.h"
-#include "duetctl/cluster/request.h"
+#include "duetctl/record/cluster-record.h"
 #include "duetctl/run/tunnel.h"
 #include "files.h"
 #include "location.h"
@@ -155,6 +155,12 @@ location_read_room (const struct location *location, int copy, const char *via,
   return status.space.exists;
 }
 
+#define SELF location_empty
+SCHEMA_STRUCT (location_empty, OBJECT, FIELD (step, "step", .keeps_null = true),
+               FIELD (volume, "volume", .keeps_null = true),
+               FIELD (is_empty, "empty", KNOWN_IF (is_answer)));
+#undef SELF
+
 bool
 location_is_empty (const struct location *location, int copy)
 {
@@ -166,10 +172,12 @@ location_is_empty (const struct location *location, int copy)
   }
   if (copy == -1)
     return false;
-  struct request_empty answer = {};
+  const struct location_empty request = { .step = "empty",
+                                          .volume = location->volume };
+  AUTO (location_empty, answer) = {};
 
-  request_send (location->conf, location->hosts[copy],
-                &(struct request){ "empty", .volume = location->volume },
-                AS (request_empty, &answer));
+  remote_send (volume_via (location->conf), location->hosts[copy],
+               WORDS ("host", "--second"), AS (location_empty, &request),
+               AS (location_empty, &answer));
   return answer.is_empty;
 }

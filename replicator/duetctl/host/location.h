@@ -57,6 +57,14 @@ bool location_read_id (const struct location *location, char id[ID_TEXT]);
  */
 bool location_read_room (const struct location *location, int copy,
                          const char *via, uint64_t *free_bytes);
+/* The step "empty" of "duetctl host --second", and its answer. */
+struct location_empty {
+  const char *step, *volume;
+  bool is_empty, is_answer;
+};
+
+SCHEMA_DECLARE (location_empty);
+
 /* Is it certain that the data file of COPY has only holes?  The used bytes in
  * a node's status cannot prove that, because they are some seconds old.
  */

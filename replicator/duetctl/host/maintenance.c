@@ -6,24 +6,6 @@
 
 #include <time.h>
 
-#include "duetctl/record/cluster-record.h"
-
-#define SELF maintenance_offset
-static SCHEMA_STRUCT (maintenance_offset, TUPLE, FIELD (host, NULL),
-                      FIELD (seconds, NULL));
-#undef SELF
-
-SCHEMA_VECTOR (maintenance_offsets, MAP, maintenance_offset);
-
-#define SELF maintenance
-SCHEMA_STRUCT (maintenance, OBJECT, FIELD_EXISTS (exists),
-               FIELD (host, "host", .always = true),
-               FIELD (since_s, "since", .always = true),
-               FIELD (until_s, "until", .always = true),
-               FIELD_OF (maintenance_offsets, offsets, "offsets"),
-               FIELD_UNKNOWN (unknown));
-#undef SELF
-
 struct maintenance
 maintenance_load (void)
 {

@@ -6,30 +6,11 @@
 #ifndef DUET_DUETCTL_MAINTENANCE_H
 #define DUET_DUETCTL_MAINTENANCE_H
 
-#include "base/lists.h"
 #include "duetctl/decide/downtime.h"
+#include "duetctl/record/cluster-record.h"
 #include "files.h"
 
 #define MAINTENANCE_FILE files_text ("%s/maintenance.json", conf_folder ())
-
-/* The seconds that HOST adds to the times, because its clock differed. */
-struct maintenance_offset {
-  const char *host;
-  int64_t seconds;
-};
-
-VECTOR (maintenance_offsets, struct maintenance_offset);
-
-struct maintenance {
-  bool exists; /* its time may be over */
-  char host[CONF_HOST];
-  uint64_t since_s, until_s; /* by the clock of that host */
-  struct maintenance_offsets offsets;
-  const char *unknown;
-};
-
-SCHEMA_DECLARE (maintenance_offsets);
-SCHEMA_DECLARE (maintenance);
 
 /* The text is valid until the end of the enclosing block. */
 #define maintenance_end(state) \

@@ -40,11 +40,4 @@ bool old_pools_repair (bool is_new);
  */
 bool old_mirror_convert (const char *name);
 
-struct entry;
-
-/* If a return or an undo has left content that is in no state, gives ENTRY of a
- * catalog the step that saves it.  Returns true if it has changed ENTRY.
- */
-bool old_mirror_rescue (struct entry *entry);
-
 #endif /* DUET_DUETCTL_MIGRATE_H */

@@ -5,6 +5,8 @@
  */
 #include "entry.h"
 
+#include "base/textfile.h"
+
 #define SELF segment
 static SCHEMA_STRUCT (segment, TUPLE, FIELD (end, NULL), FIELD (time, NULL));
 #undef SELF

@@ -8,7 +8,6 @@
 
 #include <stddef.h>
 
-#include "base/json-values.h"
 #include "base/lists.h"
 #include "conf/conf.h"
 #include "life.h"
@@ -126,5 +125,10 @@ void entry_list_clear (struct entry_list *list);
   entry_find_at (list, offsetof (struct entry, field), text)
 struct entry *entry_find_at (const struct entry_list *list, size_t offset,
                              const char *text);
+
+/* If a return or an undo has left content that is in no state, gives ENTRY of a
+ * catalog the step that saves it.  Returns true if it has changed ENTRY.
+ */
+bool old_return_rescue (struct entry *entry);
 
 #endif /* DUET_DUETCTL_MIRROR_ENTRY_H */

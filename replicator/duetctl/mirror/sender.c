@@ -4,7 +4,7 @@
  */
 #include "sender.h"
 
-#include "base/json-values.h"
+#include "base/id-text.h"
 #include "duetctl/record/record.h"
 
 #define SELF sender

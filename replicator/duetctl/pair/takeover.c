@@ -635,9 +635,9 @@ takeover_run (const struct takeover_request *request, const char *volume,
                                         : NULL,
       .is_outdated = takeover.is_outdated,
       .record = own_record (&takeover),
-      .problems = request->dry_run ? (struct findings){}
-                                   : find_problems (&takeover),
     };
+    if (!request->dry_run)
+      result->problems = find_problems (&takeover);
     node_status_set (&result->status, &takeover.status);
   }
   return end (&takeover, status);

@@ -6,6 +6,22 @@
 
 #define ALWAYS .always = true
 
+#define SELF maintenance_offset
+static SCHEMA_STRUCT (maintenance_offset, TUPLE, FIELD (host, NULL),
+                      FIELD (seconds, NULL));
+#undef SELF
+
+SCHEMA_VECTOR (maintenance_offsets, MAP, maintenance_offset);
+
+#define SELF maintenance
+SCHEMA_STRUCT (maintenance, OBJECT, FIELD_EXISTS (exists),
+               FIELD (host, "host", .always = true),
+               FIELD (since_s, "since", .always = true),
+               FIELD (until_s, "until", .always = true),
+               FIELD_OF (maintenance_offsets, offsets, "offsets"),
+               FIELD_UNKNOWN (unknown));
+#undef SELF
+
 #define SELF cluster_host
 static SCHEMA_STRUCT (cluster_host, OBJECT, FIELD_KEY (id),
                       FIELD (name, "name", ALWAYS),
@@ -110,12 +126,6 @@ SCHEMA_STRUCT (cluster_record, OBJECT, FIELD_EXISTS (exists),
                FIELD_OF (cluster_queue, queue, "queue"),
                FIELD_UNKNOWN (unknown));
 #undef SELF
-
-struct cluster_record
-cluster_record_load (void)
-{
-  return files_read (cluster_record, CLUSTER_COPY);
-}
 
 const struct cluster_entry *
 cluster_record_entry (const struct cluster_record *record, const char *key)

@@ -9,8 +9,28 @@
 #ifndef DUET_DUETCTL_CLUSTER_RECORD_H
 #define DUET_DUETCTL_CLUSTER_RECORD_H
 
+#include "base/lists.h"
+#include "conf/conf.h"
 #include "duetctl/decide/rebalance.h"
-#include "duetctl/host/maintenance.h"
+
+/* The seconds that HOST adds to the times, because its clock differed. */
+struct maintenance_offset {
+  const char *host;
+  int64_t seconds;
+};
+
+VECTOR (maintenance_offsets, struct maintenance_offset);
+
+struct maintenance {
+  bool exists; /* its time may be over */
+  char host[CONF_HOST];
+  uint64_t since_s, until_s; /* by the clock of that host */
+  struct maintenance_offsets offsets;
+  const char *unknown;
+};
+
+SCHEMA_DECLARE (maintenance_offsets);
+SCHEMA_DECLARE (maintenance);
 
 struct cluster_host {
   const char *id, *name;
@@ -141,9 +161,6 @@ SCHEMA_DECLARE (queued_moves);
 SCHEMA_DECLARE (failed_moves);
 SCHEMA_DECLARE (cluster_queue);
 SCHEMA_DECLARE (cluster_record);
-
-/* Returns the last record that this host has followed.  It may not exist. */
-struct cluster_record cluster_record_load (void);
 
 /* If RECORD lacks the item, these two return one with empty texts.  Such an
  * entry does not "exist".  The KEY of a volume that is only planned is NULL.

@@ -14,7 +14,7 @@
 #include "duetctl/decide/leftover.h"
 #include "image.h"
 #include "volumes.h"
-#include "base/json-values.h"
+#include "base/id-text.h"
 
 struct creation {
   const struct volume_request *request;

@@ -98,12 +98,12 @@ cluster_view_complete (struct volume_rows *rows, const struct volumes *volumes,
 {
   rows_foreach (row, rows) {
     const struct view_copy *copy = vector_find (view->volumes, key, row->name);
+    bool has_age = copy != NULL && copy->has_age;
+    uint64_t age_s = has_age ? cluster_view_age_s (copy->seen_ms) : 0;
 
     rows_add_report (row, volumes->list[row - rows->at].conf,
                      copy != NULL ? &copy->facts : NULL,
-                     copy != NULL && copy->has_age
-                       ? &(uint64_t){ cluster_view_age_s (copy->seen_ms) }
-                       : NULL);
+                     has_age ? &age_s : NULL);
   }
   rows_test_nodes (rows, volumes, silent);
 }

@@ -33,8 +33,8 @@ void cluster_view_add_report (struct world_host *host, const char *version,
                               const struct pool_map *pools,
                               const struct guest_load *load, uint64_t time_s);
 /* Notes that the report of HOST has STAMP, which changes with each report.  Its
- * "seen_ms" may come from the view BEFORE.  So an age needs only the clock of this
- * host.
+ * "seen_ms" may come from the view BEFORE.  So an age needs only the clock of
+ * this host.
  */
 void cluster_view_stamp (struct world_host *host,
                          const struct saved_view *before, uint64_t stamp);

@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/json-values.h"
+#include "base/id-text.h"
 #include "base/values.h"
 #include "mirror-files.h"
 #include "mirrors.h"

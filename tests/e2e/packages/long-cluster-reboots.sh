@@ -91,8 +91,9 @@ for name in "${all[@]}"; do
   [ "$name" != alpha ] || off_s=$((off_s + 45))
   # The last report of the other host can still be about the previous restart.
   sleep $((delay_s / 2))
-  wait_for 120 "jq -e '[.report.value.copies[].alone_ms] | max > $off_s * 1000' \
-    $(root_of "$other")/run/duet-world.json || ! sleep 2" ||
+  wait_for 120 "jq -e '[.report.value.copies[].alone_ms] |
+    max > $off_s * 1000' $(root_of "$other")/run/duet-world.json ||
+    ! sleep 2" ||
     fail "$(on_machine "$other" duetctl list)"
   give_power "$name"
   as_documented cluster "$other" 'duetctl host maintenance --wait'

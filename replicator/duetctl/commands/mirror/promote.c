@@ -192,7 +192,7 @@ promote_finish (const struct mirror *mirror, bool all)
   bool done = true;
 
   catalog_foreach (mirror, entry)
-    old_mirror_rescue (entry);
+    old_return_rescue (entry);
   catalog_foreach (mirror, entry)
     if (life_allows (entry, LIFE_STEP) && (all || life_goes_back (entry)))
       done &= run_steps (mirror, entry);
