@@ -8,6 +8,7 @@
 #include "base/schema-json.h"
 #include "check-suite.h"
 #include "duetctl/cluster/report-pack.h"
+#include "duetctl/host/files.h"
 
 /* A letter for each host: its report is from 0.8 (o), plain (p), compressed
  * (c) or missing (-).  The first host sends the next one.
