@@ -7,7 +7,6 @@
 #include "base/json-lists.h"
 #include "check-suite.h"
 #include "health/findings-json.h"
-#include "health/findings-json.h"
 #include "format/reasons.h"
 
 static const struct {

@@ -4,7 +4,6 @@
  * get it back.
  */
 #include "base/json-lists.h"
-#include "base/json-lists.h"
 #include "base/schema-json.h"
 #include "check-suite.h"
 #include "duetctl/cluster/report-pack.h"
