@@ -8,7 +8,8 @@ SECTIONS
   statics : {
     statics_start = .;
     *libduetctl.a:*(EXCLUDE_FILE (*backup.o *copy-files.o *disk.o *node.o
-                                  *sending.o *sums.o *transfer.o) .bss)
+                                  *sending.o *sums.o *transfer.o *image-pipe.o
+                                  *restore.o) .bss)
     statics_end = .;
   }
 }
