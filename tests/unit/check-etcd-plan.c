@@ -26,14 +26,15 @@ make_view (const char *hosts, const char *members, enum mode mode)
                             .after_ms = mode == NEVER ? 0 : AFTER_MS,
                             .is_commanded = mode == COMMAND };
 
-  for (int i = 0; i < view.host_count; i++)
-    view.hosts[i] = (struct etcd_host){
-      .is_up = strchr ("ah", hosts[i]) == NULL,
+  for (int i = 0; i < view.host_count; i++) {
+    view.hosts[i] = (struct world_host){
+      .is_up = strchr ("ah", hosts[i]) == NULL ? FACT_YES : FACT_NO,
       .is_leaving = hosts[i] == 'l',
-      .is_held = strchr ("hH", hosts[i]) != NULL,
-      .has_failed = hosts[i] == 'f',
-      .is_listed = hosts[i] == 'p',
+      .is_in_maintenance = strchr ("hH", hosts[i]) != NULL,
     };
+    view.has_failed[i] = hosts[i] == 'f';
+    view.is_listed[i] = hosts[i] == 'p';
+  }
   for (int i = 0; members[i] != '\0'; i++)
     if (members[i] != '-')
       view.members[view.member_count++] = (struct etcd_member){

@@ -16,10 +16,11 @@ make_view (const uint64_t free_bytes[HOSTS], struct place_volume *volumes,
                              .volumes = volumes,
                              .count = count };
 
-  for (int i = 0; i < HOSTS; i++)
-    view.hosts[i] = (struct place_host){ .is_up = true,
-                                         .free_bytes = { free_bytes[i] },
-                                         .total_bytes = { TOTAL } };
+  for (int i = 0; i < HOSTS; i++) {
+    view.hosts[i].is_up = FACT_YES;
+    view.pools[i][0].free_bytes = free_bytes[i];
+    view.pools[i][0].total_bytes = TOTAL;
+  }
   return view;
 }
 
@@ -123,6 +124,7 @@ START_TEST (room_for_a_rebuild_is_kept)
 
   view.host_count = 5;
   view.hosts[3] = view.hosts[4] = view.hosts[0];
+  view.pools[3][0] = view.pools[4][0] = view.pools[0][0];
   volumes[0].hosts[0] = 0;
   volumes[0].hosts[1] = 1;
   volumes[0].bytes[0] = volumes[0].bytes[1] = 600;
@@ -144,7 +146,7 @@ START_TEST (copies_and_queued_moves_count)
   ck_assert_int_eq (place_choose (&view, &volumes[1]), 2);
   volumes[0].is_queued_for[2] = true;
   ck_assert_int_eq (place_choose (&view, &volumes[1]), 0);
-  view.hosts[0].is_draining[0] = volumes[1].is_wanted[0] = true;
+  view.pools[0][0].is_draining = volumes[1].is_wanted[0] = true;
   ck_assert_int_eq (place_choose (&view, &volumes[1]), 1);
   /* None of that causes a refusal. */
   ck_assert_int_eq (place_check (&view, &volumes[1], 0), PLACE_OK);
@@ -166,7 +168,7 @@ START_TEST (the_margin_is_what_a_rebuild_leaves)
   ck_assert_int_eq (ledger_margin (&ledger, 0), 50);
   ck_assert_int_eq (ledger_margin (&ledger, 2), INT64_MAX);
   ck_assert_int_eq (place_check (&view, &volume, 2), PLACE_OK);
-  view.hosts[2].free_bytes[0] = 170;
+  view.pools[2][0].free_bytes = 170;
   ledger_open (&ledger, &view, 0, NULL);
   ck_assert_int_eq (ledger_margin (&ledger, 1), -30);
   ck_assert_int_eq (place_check (&view, &volume, 2), PLACE_FULL);

@@ -15,21 +15,35 @@ static uint64_t random_state;
 
 #define pick(count) ((int) (splitmix_next (&random_state) % (uint64_t) (count)))
 
-/* Empties a random host of a cluster whose pools have random sizes. */
-static bool
-empty_host (struct place_volume *volumes, size_t count, int hosts, int room)
+/* Each host is up, and has a pool of 1000 bytes. */
+static struct place_view
+make_view (int hosts, uint64_t free_bytes, struct place_volume *volumes,
+           size_t count)
 {
   struct place_view view = { .host_count = hosts,
                              .volumes = volumes,
                              .count = count };
+
+  for (int i = 0; i < hosts; i++) {
+    view.hosts[i].is_up = FACT_YES;
+    view.pools[i][0].free_bytes = free_bytes;
+    view.pools[i][0].total_bytes = 1000;
+  }
+  return view;
+}
+
+/* Empties a random host of a cluster whose pools have random sizes. */
+static bool
+empty_host (struct place_volume *volumes, size_t count, int hosts, int room)
+{
+  struct place_view view = make_view (hosts, 0, volumes, count);
   uint64_t added[HOSTS_MAX] = { 0 }, total = (uint64_t) room * 2;
 
+  view.hosts[0].is_leaving = true;
   for (int i = 0; i < hosts; i++)
-    view.hosts[i] = (struct place_host){
-      .is_up = true,
-      .is_leaving = i == 0,
-      .free_bytes = { (uint64_t) (room / 2 + pick (room)) },
-      .total_bytes = { i != 3 ? total : 0 },
+    view.pools[i][0] = (struct place_pool){
+      .free_bytes = (uint64_t) (room / 2 + pick (room)),
+      .total_bytes = i != 3 ? total : 0,
     };
   for (size_t i = 0; i < count; i++) {
     volumes[i] = (struct place_volume){ .guest = (unsigned) pick (count),
@@ -46,7 +60,7 @@ empty_host (struct place_volume *volumes, size_t count, int hosts, int room)
     ck_assert_msg (to > 0 && to != 3 && to != volumes[i].hosts[1],
                    "a wrong host");
     added[to] += volumes[i].bytes[0];
-    ck_assert_msg (added[to] + total / 10 <= view.hosts[to].free_bytes[0],
+    ck_assert_msg (added[to] + total / 10 <= view.pools[to][0].free_bytes,
                    "a host is filled");
   }
   return true;
@@ -75,10 +89,7 @@ END_TEST
 START_TEST (rebuilds_wait_and_have_an_order)
 {
   struct place_volume volumes[VOLUMES];
-  struct place_host host = { .is_up = true,
-                             .free_bytes = { 800 },
-                             .total_bytes = { 1000 } };
-  struct place_view view = { { host, host, host }, 3, volumes, VOLUMES };
+  struct place_view view = make_view (3, 800, volumes, VOLUMES);
   int to;
 
   for (int i = 0; i < VOLUMES; i++)
@@ -105,17 +116,14 @@ START_TEST (a_spare_gives_its_room_only_to_a_rebuild)
                                  .target = NO_HOST,
                                  .bytes = { 600 },
                                  .spare_bytes = { [2] = 600 } };
-  struct place_host full = { .is_up = true,
-                             .free_bytes = { 400 },
-                             .total_bytes = { 1000 } };
-  struct place_view view = { { full, full, full, full }, 4, &volume, 1 };
+  struct place_view view = make_view (4, 400, &volume, 1);
 
   ck_assert_int_eq (place_choose (&view, &volume), 2);
   ck_assert (place_needs_eviction (&view, &volume, 2));
-  view.hosts[3].free_bytes[0] = 800;
+  view.pools[3][0].free_bytes = 800;
   ck_assert_int_eq (place_choose (&view, &volume), 3);
   ck_assert (!place_needs_eviction (&view, &volume, 3));
-  view.hosts[3].is_read_only[0] = true;
+  view.pools[3][0].is_read_only = true;
   ck_assert_int_eq (place_check (&view, &volume, 3), PLACE_READ_ONLY);
   volume.source = NO_HOST;
   ck_assert_int_eq (place_choose (&view, &volume), NO_HOST);
@@ -128,13 +136,10 @@ static const uint64_t new_sizes[] = { 200, 100000 };
 START_TEST (empty_volumes_are_spread)
 {
   struct place_volume volumes[6];
-  struct place_host host = { .is_up = true,
-                             .free_bytes = { 990 },
-                             .total_bytes = { 1000 } };
-  struct place_view view = { { host, host, host }, 3, volumes, 0 };
+  struct place_view view = make_view (3, 990, volumes, 0);
   int copies[3] = { 0 };
 
-  view.hosts[2].free_bytes[0] = 970;
+  view.pools[2][0].free_bytes = 970;
   for (; view.count < 6; view.count++) {
     struct place_volume *volume = &volumes[view.count];
 

@@ -37,12 +37,12 @@ set_up (void)
 {
   view = (struct place_view){ .host_count = HOSTS_MAX, .volumes = volumes };
   queue = (struct queue){ .moves = moves, .has_rebuilds = true };
-  for (int i = 0; i < HOSTS_MAX; i++)
-    view.hosts[i] = (struct place_host){
-      .is_up = true,
-      .free_bytes = { 600, 600, 600 },
-      .total_bytes = { TOTAL, TOTAL, TOTAL },
-    };
+  for (int i = 0; i < HOSTS_MAX; i++) {
+    view.hosts[i].is_up = FACT_YES;
+    for (int pool = 0; pool < 3; pool++)
+      view.pools[i][pool] = (struct place_pool){ .free_bytes = 600,
+                                                 .total_bytes = TOTAL };
+  }
   add_move (0, 1, 2, 0);
 }
 
@@ -62,11 +62,7 @@ static const struct {
   { &queue.is_paused, QUEUE_PAUSED },
   { &view.hosts[7].is_in_maintenance, QUEUE_MAINTENANCE },
   { &view.hosts[7].is_leaving, QUEUE_REMOVAL },
-  { &view.hosts[7].is_up, QUEUE_READY },
-  { &view.hosts[0].is_up, QUEUE_HOST_AWAY },
-  { &view.hosts[1].is_up, QUEUE_HOST_AWAY },
-  { &view.hosts[2].is_up, QUEUE_HOST_AWAY },
-  { &view.hosts[2].is_read_only[0], QUEUE_POOL_DOWN },
+  { &view.pools[2][0].is_read_only, QUEUE_POOL_DOWN },
   { &volumes[0].is_paused, QUEUE_VOLUME_PAUSED },
   { &volumes[0].has_direct_client, QUEUE_DIRECT_CLIENT },
   { &volumes[0].is_in_sync, QUEUE_NOT_IN_SYNC },
@@ -83,6 +79,17 @@ START_TEST (each_obstacle_has_its_verdict)
 }
 END_TEST
 
+START_TEST (a_move_waits_only_for_its_own_hosts)
+{
+  for (int i = 0; i < HOSTS_MAX; i++) {
+    view.hosts[i].is_up = FACT_NO;
+    expect (0, i <= 2 ? QUEUE_HOST_AWAY : QUEUE_READY);
+    view.hosts[i].is_up = FACT_YES;
+    expect (0, QUEUE_READY);
+  }
+}
+END_TEST
+
 START_TEST (rebuilds_are_first)
 {
   add_move (4, 5, 6, 1);
@@ -96,7 +103,7 @@ START_TEST (rebuilds_are_first)
   expect (0, QUEUE_READY);
   queue.has_rebuilds = true;
   for (int i = 0; i < HOSTS_MAX; i++)
-    view.hosts[i].free_bytes[1] = 0;
+    view.pools[i][1].free_bytes = 0;
   expect (0, QUEUE_READY);
 }
 END_TEST
@@ -114,14 +121,14 @@ START_TEST (a_repair_does_not_wait_for_itself)
   }
   expect (0, QUEUE_REBUILD);
   volumes[1].bytes[0] = BYTES / 2;
-  view.hosts[0].free_bytes[0] = BYTES / 2;
+  view.pools[0][0].free_bytes = BYTES / 2;
   expect (0, QUEUE_READY);
   expect (3, QUEUE_REBUILD);
   /* Either copy alone would fit. */
   volumes[1].bytes[0] = 0;
   volumes[2] = volumes[1];
-  view.hosts[0].total_bytes[0] = 4 * BYTES;
-  view.hosts[0].free_bytes[0] = BYTES * 3 / 2;
+  view.pools[0][0].total_bytes = 4 * BYTES;
+  view.pools[0][0].free_bytes = BYTES * 3 / 2;
   expect (0, QUEUE_READY);
   /* The room of another pool is of no use. */
   volumes[0].pool = 1;
@@ -141,7 +148,7 @@ START_TEST (hosts_and_disks_have_limits)
   moves[1].is_claimed = true;
   expect (0, QUEUE_TURN);
   expect (2, QUEUE_TURN);
-  view.hosts[3].is_up = false;
+  view.hosts[3].is_up = FACT_NO;
   expect (0, QUEUE_READY);
 }
 END_TEST
@@ -160,7 +167,7 @@ START_TEST (a_waiting_move_keeps_its_room)
   add_move (3, 4, 2, 0);
   volumes[0].is_paused = true;
   expect (1, QUEUE_READY);
-  view.hosts[2].free_bytes[0] = 400;
+  view.pools[2][0].free_bytes = 400;
   expect (1, QUEUE_TURN);
 }
 END_TEST
@@ -169,7 +176,7 @@ START_TEST (a_move_waits_only_for_room_that_will_come)
 {
   add_move (3, 4, 0, 0);
   volumes[0].is_paused = true;
-  view.hosts[0].free_bytes[0] = 250;
+  view.pools[0][0].free_bytes = 250;
   expect (1, QUEUE_TURN);
   moves[0].attempts = QUEUE_ATTEMPTS;
   expect (0, QUEUE_FAILED);
@@ -204,10 +211,10 @@ START_TEST (hints_need_a_clear_case)
   ck_assert (!hint_is_remote_and_busy (day_ms - 1, 100 * gib));
   ck_assert (!hint_is_remote_and_busy (day_ms, gib));
   ck_assert (!hint_is_remote_and_busy (0, 0));
-  view.hosts[3].free_bytes[0] = 800;
+  view.pools[3][0].free_bytes = 800;
   ck_assert_uint_eq (hint_find_empty_hosts (&view), 0);
-  view.hosts[0].free_bytes[0] = 500;
-  view.hosts[3].free_bytes[0] = 950;
+  view.pools[0][0].free_bytes = 500;
+  view.pools[3][0].free_bytes = 950;
   ck_assert_uint_eq (hint_find_empty_hosts (&view), 1u << 3);
 }
 END_TEST
@@ -221,6 +228,7 @@ main (void)
   tcase_add_checked_fixture (verdicts, set_up, NULL);
   tcase_add_loop_test (verdicts, each_obstacle_has_its_verdict, 0,
                        sizeof obstacles / sizeof obstacles[0]);
+  tcase_add_test (verdicts, a_move_waits_only_for_its_own_hosts);
   tcase_add_test (verdicts, rebuilds_are_first);
   tcase_add_test (verdicts, a_repair_does_not_wait_for_itself);
   tcase_add_test (verdicts, hosts_and_disks_have_limits);

@@ -44,10 +44,11 @@ begin_scene (struct scene *scene, int hosts)
 {
   scene->view = (struct place_view){ .host_count = hosts,
                                      .volumes = scene->volumes };
-  for (int i = 0; i < hosts; i++)
-    scene->view.hosts[i] = (struct place_host){ .is_up = true,
-                                                .free_bytes = { TOTAL },
-                                                .total_bytes = { TOTAL } };
+  for (int i = 0; i < hosts; i++) {
+    scene->view.hosts[i].is_up = FACT_YES;
+    scene->view.pools[i][0] = (struct place_pool){ .free_bytes = TOTAL,
+                                                   .total_bytes = TOTAL };
+  }
 }
 
 /* Returns NULL if a host has no room. */
@@ -55,11 +56,11 @@ static struct place_volume *
 add_volume (struct scene *scene, unsigned pool, int first, int second,
             uint64_t bytes)
 {
-  struct place_host *hosts = scene->view.hosts;
+  auto pools = scene->view.pools;
   struct place_volume *volume = &scene->volumes[scene->view.count];
 
-  if (hosts[first].free_bytes[pool] <= bytes ||
-      hosts[second].free_bytes[pool] <= bytes)
+  if (pools[first][pool].free_bytes <= bytes ||
+      pools[second][pool].free_bytes <= bytes)
     return NULL;
   *volume = (struct place_volume){ .pool = pool,
                                    .hosts = { first, second },
@@ -68,8 +69,8 @@ add_volume (struct scene *scene, unsigned pool, int first, int second,
                                    .size_bytes = 2 * bytes,
                                    .is_in_sync = true };
   volume->bytes[first] = volume->bytes[second] = bytes;
-  hosts[first].free_bytes[pool] -= bytes;
-  hosts[second].free_bytes[pool] -= bytes;
+  pools[first][pool].free_bytes -= bytes;
+  pools[second][pool].free_bytes -= bytes;
   scene->view.count++;
   return volume;
 }
@@ -87,10 +88,10 @@ make_scene (struct scene *scene, int hosts, size_t count, bool is_simple)
   begin_scene (scene, hosts);
   for (int i = 0; i < hosts; i++)
     for (int pool = 0; pool < POOLS; pool++) {
-      struct place_host *host = &scene->view.hosts[i];
+      struct place_pool *own = &scene->view.pools[i][pool];
       bool has_pool = pool == 0 || (!is_simple && pick (4) != 0);
 
-      host->free_bytes[pool] = host->total_bytes[pool] = has_pool
+      own->free_bytes = own->total_bytes = has_pool
         ? (uint64_t) (TOTAL / 2 + pick (3 * TOTAL / 2))
         : 0;
     }
@@ -135,8 +136,8 @@ move_copy (struct scene *scene, size_t index, int from, int to)
   struct place_volume *volume = &scene->volumes[index];
   uint64_t bytes = size_of (volume);
 
-  scene->view.hosts[from].free_bytes[volume->pool] += volume->bytes[from];
-  scene->view.hosts[to].free_bytes[volume->pool] -= bytes;
+  scene->view.pools[from][volume->pool].free_bytes += volume->bytes[from];
+  scene->view.pools[to][volume->pool].free_bytes -= bytes;
   volume->hosts[volume->hosts[1] == from] = to;
   volume->bytes[from] = 0;
   volume->bytes[to] = bytes;
@@ -155,18 +156,17 @@ carry_out (struct scene *scene, const struct scene *planned,
     const struct rebalance_move *move = &plan.moves[i];
     size_t index = (size_t) (move->volume - planned->volumes);
     const struct place_volume *volume = &scene->volumes[index];
-    const struct place_host *to = &scene->view.hosts[move->to];
+    const struct place_pool *to = &scene->view.pools[move->to][volume->pool];
     uint64_t bytes = size_of (volume);
 
     if (!place_has_copy (volume, move->from) ||
         place_has_copy (volume, move->to) || volume->is_blocked[move->to] ||
-        to->total_bytes[volume->pool] == 0)
+        to->total_bytes == 0)
       ck_abort_msg ("a move has a wrong host");
     if (volume->is_paused || volume->has_direct_client || !volume->is_in_sync)
       ck_abort_msg ("a volume moves that must stay");
     if (bytes > 0 &&
-        bytes + to->total_bytes[volume->pool] / 100 * PLACE_RESERVE_PERCENT >
-          to->free_bytes[volume->pool])
+        bytes + to->total_bytes / 100 * PLACE_RESERVE_PERCENT > to->free_bytes)
       ck_abort_msg ("a move takes the reserve of a pool");
     if (move->reason != REBALANCE_EMPTY && move->reason != REBALANCE_REBUILD &&
         volume->is_wanted[move->from] && !volume->is_wanted[move->to])
@@ -225,8 +225,8 @@ measure (const struct scene *scene)
     }
   }
   for (int i = 0; i < scene->view.host_count; i++) {
-    const struct place_host *host = &scene->view.hosts[i];
-    double share = (double) host->free_bytes[0] / (double) host->total_bytes[0];
+    const struct place_pool *pool = &scene->view.pools[i][0];
+    double share = (double) pool->free_bytes / (double) pool->total_bytes;
 
     least = MIN (least, share);
     most = MAX (most, share);
@@ -369,8 +369,8 @@ START_TEST (a_rebuild_counts_more_than_a_local_copy)
 {
   begin_scene (&scene, 5);
   for (int i = 3; i < 5; i++)
-    scene.view.hosts[i].free_bytes[0] = scene.view.hosts[i]
-                                          .total_bytes[0] = TOTAL * 6 / 10;
+    scene.view.pools[i][0].free_bytes = scene.view.pools[i][0]
+                                          .total_bytes = TOTAL * 6 / 10;
   add_volume (&scene, 0, 0, 1, TOTAL * 7 / 10);
   add_volume (&scene, 0, 2, 3, TOTAL / 4)->is_wanted[2] = true;
   ck_assert_uint_eq (rebalance_find_shortages (&scene.view), 3);
@@ -390,8 +390,8 @@ START_TEST (a_resync_counts_more_than_a_local_copy)
   outdated->is_in_sync = false;
   outdated->source = 1;
   outdated->bytes[0] = TOTAL * 4 / 10;
-  scene.view.hosts[0].total_bytes[0] = TOTAL * 8 / 10;
-  scene.view.hosts[0].free_bytes[0] = 0;
+  scene.view.pools[0][0].total_bytes = TOTAL * 8 / 10;
+  scene.view.pools[0][0].free_bytes = 0;
   struct rebalance_plan plan = rebalance_plan (&scene.view);
 
   ck_assert_uint_eq (plan.count, 1);
@@ -414,16 +414,16 @@ can_rebuild (struct scene *one, int lost, size_t first)
   if (!place_has_copy (volume, lost) || size_of (volume) == 0)
     return can_rebuild (one, lost, first + 1);
   for (int i = 0; i < one->view.host_count; i++) {
-    struct place_host *host = &one->view.hosts[i];
+    struct place_pool *pool = &one->view.pools[i][0];
 
     if (place_has_copy (volume, i) ||
-        size_of (volume) + host->total_bytes[0] / 100 * PLACE_RESERVE_PERCENT >
-          host->free_bytes[0])
+        size_of (volume) + pool->total_bytes / 100 * PLACE_RESERVE_PERCENT >
+          pool->free_bytes)
       continue;
-    host->free_bytes[0] -= size_of (volume);
+    pool->free_bytes -= size_of (volume);
     bool fits = can_rebuild (one, lost, first + 1);
 
-    host->free_bytes[0] += size_of (volume);
+    pool->free_bytes += size_of (volume);
     if (fits)
       return true;
   }
@@ -454,11 +454,11 @@ judge_placement (struct search *search, struct scene *one, uint64_t moved)
   struct aims aims = measure (one);
 
   for (int i = 0; i < one->view.host_count; i++) {
-    const struct place_host *host = &one->view.hosts[i];
+    const struct place_pool *pool = &one->view.pools[i][0];
 
-    if ((int64_t) host->free_bytes[0] <
-        (int64_t) MIN (host->total_bytes[0] / 100 * PLACE_RESERVE_PERCENT,
-                       search->start->view.hosts[i].free_bytes[0]))
+    if ((int64_t) pool->free_bytes <
+        (int64_t) MIN (pool->total_bytes / 100 * PLACE_RESERVE_PERCENT,
+                       search->start->view.pools[i][0].free_bytes))
       return;
   }
   aims.shortages = find_true_shortages (one);
@@ -491,9 +491,9 @@ try_placements (struct search *search, struct scene *one, size_t first,
         (place_has_copy (old, b) ? 0 : bytes);
 
       for (int i = 0; i < 2; i++) {
-        one->view.hosts[volume->hosts[i]].free_bytes[0] += bytes;
+        one->view.pools[volume->hosts[i]][0].free_bytes += bytes;
         volume->hosts[i] = i == 0 ? a : b;
-        one->view.hosts[volume->hosts[i]].free_bytes[0] -= bytes;
+        one->view.pools[volume->hosts[i]][0].free_bytes -= bytes;
         volume->bytes[volume->hosts[i]] = bytes;
       }
       try_placements (search, one, first + 1, moved + added);

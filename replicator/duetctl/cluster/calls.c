@@ -36,16 +36,17 @@ bool
 calls_confirm_host (struct cluster *cluster, int host)
 {
   const char *id = view_host (cluster, host);
-  bool *is_up = &cluster->view.hosts[host].is_up;
+  enum fact *is_up = &cluster->view.hosts[host].is_up;
 
-  if (!*is_up || strcmp (id, cluster->me) == 0)
-    return *is_up;
+  if (*is_up != FACT_YES || strcmp (id, cluster->me) == 0)
+    return *is_up == FACT_YES;
   if (vector_find (cluster->logins, key, id) == NULL)
     lists_count (
       &cluster->logins, id,
       remote_answers (volume_via (cluster->pair), calls_node (cluster, id)));
-  *is_up = lists_get_count (cluster->logins, id) != 0;
-  return *is_up;
+  if (lists_get_count (cluster->logins, id) == 0)
+    *is_up = FACT_NO;
+  return *is_up == FACT_YES;
 }
 
 bool

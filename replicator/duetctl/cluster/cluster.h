@@ -104,6 +104,11 @@ void cluster_read_generation (struct cluster *cluster, const char *id,
 
 /* ------------------------------------------------------------------- view.c */
 
+/* Returns the name and the state of HOST, for the planners and the saved view.
+ * The result borrows its texts from the record.
+ */
+struct world_host view_describe_host (const struct cluster *cluster,
+                                      const struct cluster_host *host);
 /* Converts the record and the reports to cluster->view, and returns that. */
 struct place_view *view_build (struct cluster *cluster);
 /* Returns a cluster that shares all with CLUSTER but its view. */

@@ -152,25 +152,28 @@ answers (const struct gateway_member *member)
   return cluster_answers_at (urls);
 }
 
-static struct etcd_host
-describe_host (const struct members *members, int host)
+static void
+describe_host (struct members *members, int host)
 {
   const struct cluster *cluster = members->cluster;
+  struct etcd_view *view = &members->view;
   const char *id = view_host (cluster, host);
   const struct conf_node *node = node_of (members, host);
   CLEANUP_FREE char *listed = node != NULL
     ? instance_select_urls (conf_value (cluster->pair, "etcd"), node)
     : NULL;
 
-  return (struct etcd_host){
-    .is_up = node != NULL &&
-      (members->is_commanded || cluster_has_report (cluster, id)),
-    .is_leaving = cluster_host (cluster, id)->is_leaving,
-    .is_held = maintenance_has_host (&cluster->record.maintenance,
-                                     cluster_host_name (cluster, id)),
-    .has_failed = clock_ms () < lists_get_count (members->state.failed, id),
-    .is_listed = listed != NULL,
-  };
+  view->hosts[host] = view_describe_host (cluster, cluster_host (cluster, id));
+  /* A host that pair.conf lacks cannot be reached.  A command also tries the
+   * hosts that have no report yet.
+   */
+  if (node == NULL)
+    view->hosts[host].is_up = FACT_NO;
+  else if (members->is_commanded)
+    view->hosts[host].is_up = FACT_YES;
+  view->has_failed[host] = clock_ms () <
+    lists_get_count (members->state.failed, id);
+  view->is_listed[host] = listed != NULL;
 }
 
 /* Unless it ASKS_ALL, asks only the members that this host may find lost. */
@@ -185,7 +188,7 @@ describe_members (struct members *members, bool asks_all)
     struct etcd_member *member = &view->members[view->member_count++];
     int host = find_host (members, one);
     bool is_asked = asks_all || host == NO_HOST || host == view->me ||
-      !view->hosts[host].is_up;
+      view->hosts[host].is_up != FACT_YES;
 
     member->host = host;
     member->is_learner = one->is_learner;
@@ -217,7 +220,7 @@ survey (struct members *members, bool asks_all)
     .is_commanded = members->is_commanded,
   };
   for (int i = 0; i < members->view.host_count; i++)
-    members->view.hosts[i] = describe_host (members, i);
+    describe_host (members, i);
   describe_members (members, asks_all);
   return true;
 }
@@ -542,7 +545,7 @@ take_steps (struct members *members)
     if (step.host != NO_HOST && step.host != members->prepared &&
         !prepare_host (members, step.host)) {
       note_failure (members, step.host);
-      members->view.hosts[step.host].has_failed = true;
+      members->view.has_failed[step.host] = true;
       good = false;
       /* The timer's unit has time for one installation. */
       if (!members->is_commanded)

@@ -326,7 +326,7 @@ rebuild_next (struct cluster *cluster, struct findings *findings,
   while ((volume = place_next_rebuild (
             view, me, view_rebuild_after_ms (cluster), &change.to)) != NULL &&
          !reach_has_ssh (calls_node (cluster, view_host (cluster, change.to))))
-    view->hosts[change.to].is_up = false;
+    view->hosts[change.to].is_up = FACT_NO;
   if (volume == NULL)
     return false;
   snprintf (change.key, ID_TEXT, "%s", volume->key);
@@ -350,7 +350,8 @@ report_refused_copies (struct cluster *cluster, struct findings *findings)
     const struct place_volume *volume = &view->volumes[i];
     int peer = place_peer (volume, me);
 
-    if (volume->source != me || peer == NO_HOST || !view->hosts[peer].is_up)
+    if (volume->source != me || peer == NO_HOST ||
+        view->hosts[peer].is_up != FACT_YES)
       continue;
     const char *name = cluster_entry (cluster, volume->key)->name;
     const char *host = view_name (cluster, peer);

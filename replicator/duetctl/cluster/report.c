@@ -339,15 +339,15 @@ static void
 check_host (const struct cluster *cluster, const char *id,
             struct findings *findings)
 {
-  struct cluster_host host = *cluster_host (cluster, id);
+  struct world_host host = view_describe_host (cluster,
+                                               cluster_host (cluster, id));
   const struct report *report = cluster_report_of (cluster, id);
 
   if (record_has_retired (strtoull (id, NULL, 16)))
     findings_note (findings, FINDING_HOST_RETIRED, host.name);
-  else if (!report->exists &&
-           maintenance_has_host (&cluster->record.maintenance, host.name))
+  else if (host.is_up == FACT_NO && host.is_in_maintenance)
     findings_note (findings, FINDING_HOST_IN_MAINTENANCE, host.name);
-  else if (!report->exists)
+  else if (host.is_up == FACT_NO)
     findings_note (findings, FINDING_HOST_AWAY, host.name);
   else if (host.is_leaving)
     findings_note (findings, FINDING_HOST_LEAVES, host.name);
@@ -390,18 +390,15 @@ report_hosts (const struct cluster *cluster)
   struct view_hosts list = {};
 
   vector_foreach (host, cluster->record.hosts) {
-    const char *state = host->is_leaving ? "leaving" : "up";
-    struct world_host item = {
-      .name = lists_copy_text (host->name),
-      .id = lists_copy_text (host->id),
-      .state = lists_copy_text (
-        cluster_has_report (cluster, host->id) ? state : "away"),
-      .has_copies = true,
-    };
+    struct world_host item = view_describe_host (cluster, host);
 
+    item.name = lists_copy_text (item.name);
+    item.id = lists_copy_text (item.id);
+    item.state = lists_copy_text (item.state);
+    item.has_copies = true;
     vector_foreach (entry, cluster->record.volumes)
       item.copies += entry_has_host (entry, host->id);
-    if (maintenance_has_host (maintenance, host->name))
+    if (item.is_in_maintenance)
       item.maintenance = schema_dump (AS (maintenance, maintenance));
     else
       item.is_returning = is_returning (cluster, host);

@@ -209,8 +209,26 @@ add_queue (struct cluster *cluster)
       continue;
     volume->is_queued_for[to] = true;
     if (cluster_record_reason (move) == REBALANCE_EMPTY)
-      cluster->view.hosts[from].is_draining[volume->pool] = true;
+      cluster->view.pools[from][volume->pool].is_draining = true;
   }
+}
+
+struct world_host
+view_describe_host (const struct cluster *cluster,
+                    const struct cluster_host *host)
+{
+  bool is_up = cluster_has_report (cluster, host->id);
+  const char *state = host->is_leaving ? "leaving" : "up";
+
+  return (struct world_host){
+    .name = host->name,
+    .id = host->id,
+    .state = is_up ? state : "away",
+    .is_up = is_up ? FACT_YES : FACT_NO,
+    .is_leaving = host->is_leaving,
+    .is_in_maintenance = maintenance_has_host (&cluster->record.maintenance,
+                                               host->name),
+  };
 }
 
 struct place_view *
@@ -230,19 +248,18 @@ view_build (struct cluster *cluster)
 
     if (view->host_count == HOSTS_MAX)
       break;
-    struct place_host *host = &view->hosts[view->host_count++];
+    int host = view->host_count++;
 
-    host->is_up = report->exists;
-    host->is_leaving = recorded->is_leaving;
-    host->is_in_maintenance = maintenance_has_host (
-      &cluster->record.maintenance, recorded->name);
+    view->hosts[host] = view_describe_host (cluster, recorded);
     vector_foreach (pool, report->pools) {
       unsigned index = view_pool_index (cluster, pool->name);
 
-      host->is_read_only[index] = pool->is_read_only ||
-        report->has_full_system_disk || !report->has_version;
-      host->free_bytes[index] = pool->free_bytes;
-      host->total_bytes[index] = index > 0 ? pool->total_bytes : 0;
+      view->pools[host][index] = (struct place_pool){
+        .free_bytes = pool->free_bytes,
+        .total_bytes = index > 0 ? pool->total_bytes : 0,
+        .is_read_only = pool->is_read_only || report->has_full_system_disk ||
+          !report->has_version,
+      };
     }
   }
   vector_foreach (entry, cluster->record.volumes)

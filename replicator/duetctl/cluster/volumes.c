@@ -268,7 +268,7 @@ has_absent_host (const struct cluster *cluster, const char *pool)
     const struct report *report = cluster_report_of (cluster, host->id);
     const struct pool_facts *state = vector_find (report->pools, name, pool);
 
-    if (cluster->view.hosts[view_index (cluster, host->id)].is_up ||
+    if (cluster->view.hosts[view_index (cluster, host->id)].is_up == FACT_YES ||
         host->is_leaving)
       continue;
     if (report->exists ? state != NULL && state->is_mounted
@@ -367,7 +367,7 @@ choose_hosts (struct cluster *cluster, const struct work *work,
     return false;
   /* This host has stored the image already. */
   volume.bytes[me] = work->bytes;
-  cluster->view.hosts[me].free_bytes[volume.pool] += work->bytes;
+  cluster->view.pools[me][volume.pool].free_bytes += work->bytes;
   volume.is_wanted[me] = true;
   values_size (request->size, &volume.full_bytes);
   for (size_t i = 0; i < CONF_NODES; i++) {

@@ -240,7 +240,7 @@ check_hosts (struct cluster *cluster, const struct selection *selection)
   bool good = true;
 
   for (int i = 0; i < cluster->view.host_count; i++) {
-    const struct place_host *host = &cluster->view.hosts[i];
+    const struct world_host *host = &cluster->view.hosts[i];
     const char *name = view_name (cluster, i);
     bool is_needed = selection->host[0] == '\0' ||
       strcmp (selection->host, view_host (cluster, i)) == 0;
@@ -289,12 +289,10 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
 }
 
 static void
-add_room (struct strings *row, const struct place_host *host, unsigned pool)
+add_room (struct strings *row, const struct place_pool *pool)
 {
-  uint64_t total = host->total_bytes[pool], left = host->free_bytes[pool];
-
-  table_add (row, "%s (%.0f %%)", SIZE_OF (left),
-             100 * (double) left / (double) total);
+  table_add (row, "%s (%.0f %%)", SIZE_OF (pool->free_bytes),
+             100 * (double) pool->free_bytes / (double) pool->total_bytes);
 }
 
 /* BEFORE has the hosts without the plan. */
@@ -308,14 +306,14 @@ show_room (const struct cluster *cluster, const struct place_view *before)
     for (int i = 0; i < before->host_count; i++) {
       unsigned pool = view_pool_index (cluster, *name);
 
-      if (before->hosts[i].total_bytes[pool] == 0)
+      if (before->pools[i][pool].total_bytes == 0)
         continue;
       struct strings *row = table_new_row (&rows);
 
       table_add (row, "%s", view_name (cluster, i));
       table_add (row, "%s", *name);
-      add_room (row, &before->hosts[i], pool);
-      add_room (row, &cluster->view.hosts[i], pool);
+      add_room (row, &before->pools[i][pool]);
+      add_room (row, &cluster->view.pools[i][pool]);
     }
   table_print (stdout, rows, "llrr", 0);
 }

@@ -31,8 +31,8 @@ static void
 shift (struct draft *draft, struct place_volume *volume, int from, int to,
        uint64_t bytes)
 {
-  draft->view->hosts[from].free_bytes[volume->pool] += volume->bytes[from];
-  draft->view->hosts[to].free_bytes[volume->pool] -= bytes;
+  draft->view->pools[from][volume->pool].free_bytes += volume->bytes[from];
+  draft->view->pools[to][volume->pool].free_bytes -= bytes;
   ledger_move (&draft->ledgers[volume->pool], volume, volume->hosts[1] == from,
                to, bytes);
 }

@@ -20,8 +20,8 @@ has_member (const struct etcd_view *view, int host, int except)
 static bool
 is_usable (const struct etcd_view *view, int host)
 {
-  return host != NO_HOST && view->hosts[host].is_up &&
-    !view->hosts[host].is_leaving && !view->hosts[host].is_held;
+  return host != NO_HOST && view->hosts[host].is_up == FACT_YES &&
+    !view->hosts[host].is_leaving && !view->hosts[host].is_in_maintenance;
 }
 
 /* Only a command gives the host of the LOST member a new one.  That host may
@@ -33,10 +33,9 @@ choose_host (const struct etcd_view *view, int lost)
   int best = NO_HOST;
 
   for (int i = 0; i < view->host_count; i++)
-    if (is_usable (view, i) && !view->hosts[i].has_failed &&
+    if (is_usable (view, i) && !view->has_failed[i] &&
         !has_member (view, i, view->is_commanded ? lost : -1) &&
-        (best == NO_HOST ||
-         (view->hosts[i].is_listed && !view->hosts[best].is_listed)))
+        (best == NO_HOST || (view->is_listed[i] && !view->is_listed[best])))
       best = i;
   return best;
 }
@@ -54,8 +53,8 @@ is_lost (const struct etcd_view *view, const struct etcd_member *member)
   if (view->after_ms == 0 || member->silent_ms < view->after_ms)
     return false;
   return host == NO_HOST ||
-    (!view->hosts[host].is_held &&
-     (host == view->me || !view->hosts[host].is_up));
+    (!view->hosts[host].is_in_maintenance &&
+     (host == view->me || view->hosts[host].is_up != FACT_YES));
 }
 
 struct etcd_step

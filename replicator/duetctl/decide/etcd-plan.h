@@ -12,13 +12,6 @@ enum { ETCD_VOTERS = 3, ETCD_MEMBERS_MAX = 8 };
 
 /* ------------------------------------------------------------------ members */
 
-struct etcd_host {
-  bool is_up, is_leaving;
-  bool is_held;    /* its member is not replaced, and it gets no new one */
-  bool has_failed; /* a member on it has failed recently */
-  bool is_listed;  /* in pair.conf's etcd=, which is all that old nodes know */
-};
-
 struct etcd_member {
   int host; /* may be NO_HOST */
   bool is_learner;
@@ -28,7 +21,11 @@ struct etcd_member {
 
 /* A host is its index, as in struct place_view. */
 struct etcd_view {
-  struct etcd_host hosts[HOSTS_MAX];
+  /* A host in maintenance keeps its member, and gets no new one. */
+  struct world_host hosts[HOSTS_MAX];
+  bool has_failed[HOSTS_MAX]; /* a member on that host has failed recently */
+  /* The host is in pair.conf's etcd=, which is all that old nodes know. */
+  bool is_listed[HOSTS_MAX];
   int host_count;
   struct etcd_member members[ETCD_MEMBERS_MAX];
   int member_count;

@@ -56,9 +56,10 @@ keeper_of (const struct place_view *view, const struct place_volume *volume)
 {
   if (volume->hosts[1] == NO_HOST)
     return volume->hosts[0];
-  const struct place_host *first = &view->hosts[volume->hosts[0]];
+  const struct world_host *first = &view->hosts[volume->hosts[0]];
 
-  if (!first->is_up || first->is_leaving || first->is_draining[volume->pool])
+  if (first->is_up != FACT_YES || first->is_leaving ||
+      view->pools[volume->hosts[0]][volume->pool].is_draining)
     return volume->hosts[1];
   return volume->source == volume->hosts[1] ? volume->source : volume->hosts[0];
 }
@@ -99,13 +100,14 @@ ledger_open (struct ledger *ledger, const struct place_view *view,
 {
   *ledger = (struct ledger){ .host_count = view->host_count };
   for (int i = 0; i < view->host_count; i++) {
-    const struct place_host *host = &view->hosts[i];
+    const struct world_host *host = &view->hosts[i];
+    const struct place_pool *own = &view->pools[i][pool];
 
     ledger->hosts[i] = (struct ledger_host){
-      .free_bytes = (int64_t) host->free_bytes[pool],
-      .total_bytes = (int64_t) host->total_bytes[pool],
-      .takes_copies = host->is_up && !host->is_leaving &&
-        !host->is_read_only[pool] && host->total_bytes[pool] > 0,
+      .free_bytes = (int64_t) own->free_bytes,
+      .total_bytes = (int64_t) own->total_bytes,
+      .takes_copies = host->is_up == FACT_YES && !host->is_leaving &&
+        !own->is_read_only && own->total_bytes > 0,
     };
   }
   for (size_t i = 0; i < view->count; i++)

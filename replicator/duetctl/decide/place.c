@@ -14,15 +14,15 @@ place_check_host (const struct place_view *view,
 {
   if (place_has_copy (volume, host))
     return PLACE_HAS_COPY;
-  if (!view->hosts[host].is_up)
+  if (view->hosts[host].is_up != FACT_YES)
     return PLACE_AWAY;
   if (view->hosts[host].is_leaving)
     return PLACE_LEAVING;
   if (view->hosts[host].is_in_maintenance)
     return PLACE_MAINTENANCE;
-  if (view->hosts[host].is_read_only[volume->pool])
+  if (view->pools[host][volume->pool].is_read_only)
     return PLACE_READ_ONLY;
-  if (view->hosts[host].total_bytes[volume->pool] == 0)
+  if (view->pools[host][volume->pool].total_bytes == 0)
     return PLACE_NO_POOL;
   return volume->is_blocked[host] ? PLACE_BLOCKED : PLACE_OK;
 }
@@ -104,7 +104,7 @@ rank_of (const struct place_view *view, const struct ledger *ledger,
   const struct ledger_host *own = &ledger->hosts[host];
   uint64_t room = (uint64_t) ledger_room (ledger, host);
   uint64_t bytes = place_size (volume) + volume->incoming_bytes;
-  unsigned rank = view->hosts[host].is_draining[volume->pool] ? 0 : STAYS;
+  unsigned rank = view->pools[host][volume->pool].is_draining ? 0 : STAYS;
 
   if (ledger_lack (ledger, volume, host) > 0)
     return rank;

@@ -8,6 +8,7 @@
 
 #include "duetctl/record/record.h"
 #include "gate.h"
+#include "health/world.h"
 
 enum {
   NO_HOST = -1,
@@ -18,12 +19,12 @@ enum {
 
 /* ------------------------------------------------------------- the cluster */
 
-struct place_host {
-  bool is_up, is_leaving, is_in_maintenance;
-  bool is_read_only[PLACE_POOLS];
-  bool is_draining[PLACE_POOLS]; /* the queue empties this pool */
-  /* The total is 0 if the host lacks the pool. */
-  uint64_t free_bytes[PLACE_POOLS], total_bytes[PLACE_POOLS];
+/* One pool on one host.  A plan changes it with each move. */
+struct place_pool {
+  uint64_t free_bytes;
+  uint64_t total_bytes; /* 0: the host lacks the pool */
+  bool is_read_only;
+  bool is_draining; /* the queue empties it */
 };
 
 /* A host is its index in struct place_view. */
@@ -52,7 +53,8 @@ struct place_volume {
 };
 
 struct place_view {
-  struct place_host hosts[HOSTS_MAX];
+  struct world_host hosts[HOSTS_MAX]; /* they own nothing */
+  struct place_pool pools[HOSTS_MAX][PLACE_POOLS];
   int host_count;
   struct place_volume *volumes;
   size_t count;

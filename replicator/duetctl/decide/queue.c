@@ -32,7 +32,7 @@ static int
 find_absent (const struct place_view *view, unsigned hosts)
 {
   for (int i = 0; i < view->host_count; i++)
-    if ((hosts & bit_of (i)) != 0 && !view->hosts[i].is_up)
+    if ((hosts & bit_of (i)) != 0 && view->hosts[i].is_up != FACT_YES)
       return i;
   return NO_HOST;
 }
@@ -76,7 +76,7 @@ static bool
 runs (const struct place_view *view, const struct queue_move *move)
 {
   return move->is_claimed && move->volume != NULL && move->from != NO_HOST &&
-    view->hosts[move->from].is_up;
+    view->hosts[move->from].is_up == FACT_YES;
 }
 
 /* -------------------------------------------------------- the whole cluster */

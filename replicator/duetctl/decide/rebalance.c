@@ -74,7 +74,7 @@ bool
 rebalance_has_all_hosts (const struct place_view *view)
 {
   for (int i = 0; i < view->host_count; i++)
-    if (!view->hosts[i].is_up || view->hosts[i].is_in_maintenance ||
+    if (view->hosts[i].is_up != FACT_YES || view->hosts[i].is_in_maintenance ||
         view->hosts[i].is_leaving)
       return false;
   return true;
@@ -732,12 +732,12 @@ rebalance_empty (struct place_view *view, int host, int pool)
   struct draft *draft = draft_open (view);
 
   for (int i = 0; i < PLACE_POOLS; i++)
-    view->hosts[host].is_draining[i] = pool == ALL_POOLS || pool == i;
+    view->pools[host][i].is_draining = pool == ALL_POOLS || pool == i;
   for (size_t i = 0; i < view->count; i++) {
     struct rebalance_move move = { sorted[i], host, NO_HOST, REBALANCE_EMPTY };
 
     if (place_has_copy (move.volume, host) &&
-        view->hosts[host].is_draining[move.volume->pool] &&
+        view->pools[host][move.volume->pool].is_draining &&
         rebalance_can_move (view, move.volume) &&
         (move.to = place_choose (view, move.volume)) != NO_HOST)
       draft_try (draft, move);

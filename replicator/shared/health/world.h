@@ -33,9 +33,12 @@ struct world_host {
   uint64_t stamp, seen_ms;      /* of its report, and when that was new */
   struct pool_map pools;        /* in the world, none while it is down */
   struct guest_load load;
-  /* These are not saved.  world_parse sets them. */
+  /* The rest is not saved.  world_parse and view_describe_host set these. */
   enum fact is_up;
-  bool is_this, is_in_maintenance;
+  bool is_in_maintenance;
+  bool is_leaving; /* only from view_describe_host */
+  /* Only world_parse sets these. */
+  bool is_this;
   bool is_silent;        /* it has just failed to answer on each path */
   bool is_back;          /* it was down less than WORLD_BACK_S ago */
   uint64_t report_age_s; /* of its pools and copies; 0: it was just asked */
