@@ -45,19 +45,58 @@ static const char *const records[] = {
   "'reason': 'fill', 'attempts': 1, 'error': '', 'began_s': 0}]}}",
 };
 
+static char *
+with_quotes (const char *text)
+{
+  char *copy = strdup (text);
+
+  for (char *at = copy; (at = strchr (at, '\'')) != NULL;)
+    *at = '"';
+  return copy;
+}
+
 START_TEST (a_record_stays_as_it_is)
 {
-  CLEANUP_FREE char *text = strdup (records[_i]);
+  CLEANUP_FREE char *text = with_quotes (records[_i]);
   AUTO (cluster_record, record) = {};
 
-  for (char *at = text; (at = strchr (at, '\'')) != NULL;)
-    *at = '"';
   ck_assert (schema_read (AS (cluster_record, &record), text));
   CLEANUP_FREE char *stored = schema_dump (AS (cluster_record, &record));
   json_auto_t *before = json_loads (text, 0, NULL);
   json_auto_t *after = json_loads (stored, 0, NULL);
 
   ck_assert_msg (json_equal (before, after), "%s", stored);
+}
+END_TEST
+
+/* MORE ends each object. */
+#define PAIR(more)                                                        \
+  "{'format':1,'id':'0000000000000001','revision':2,'hosts':[{"           \
+  "'id':'0000000000000003','name':'a','addresses':['x','y'],"             \
+  "'ssh_address':'x','ssh_port':22,'login':'00000000000000ff'" more "}]," \
+  "'retired':[{'id':'0000000000000004','name':'b','addresses':[],"        \
+  "'ssh_address':'','ssh_port':0,'login':'0000000000000000','secrets':["  \
+  "'0000000000000000','0000000000000005','0000000000000000'],"            \
+  "'may_log_in':true" more "}],'key':'0000000000000006','witness':null,"  \
+  "'volumes':[{'id':'0000000000000007','name':'v'" more "}]" more "}"
+
+/* A host that adopts pair.json keeps its unknown keys.  A change drops them. */
+START_TEST (pair_json_stays_as_it_is)
+{
+  CLEANUP_FREE char *newer = with_quotes (PAIR (",'newer':1"));
+  CLEANUP_FREE char *known = with_quotes (PAIR (""));
+  AUTO (record_file, file) = {};
+  struct record record;
+
+  ck_assert (schema_read (AS (record_file, &file), newer));
+  ck_assert (record_parse (&file, &record));
+  AUTO (record_file, changed) = record_to_file (&record);
+  CLEANUP_FREE char *adopted = schema_dump (AS (record_file, &file));
+  CLEANUP_FREE char *written = schema_dump (AS (record_file, &changed));
+
+  free (record.volumes);
+  ck_assert_str_eq (adopted, newer);
+  ck_assert_str_eq (written, known);
 }
 END_TEST
 
@@ -82,6 +121,7 @@ main (void)
 
   tcase_add_loop_test (tests, a_record_stays_as_it_is, 0,
                        sizeof records / sizeof records[0]);
+  tcase_add_test (tests, pair_json_stays_as_it_is);
   tcase_add_test (tests, a_new_volume_without_a_place_is_refused);
   suite_add_tcase (suite, tests);
   return run_suite (suite);

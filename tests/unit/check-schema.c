@@ -16,6 +16,7 @@ struct sample {
   uint64_t limit, size;
   const char *name, *note, *unknown;
   char word[4];
+  const char *pair[2];
   struct byte_ranges ranges;
   struct pairs lines;
 };
@@ -29,7 +30,9 @@ SCHEMA_STRUCT (sample, OBJECT, FIELD_EXISTS (exists),
                FIELD (size, "size", .or_null = true), FIELD (is_on, "on"),
                FIELD (note, "note", .keeps_null = true), FIELD (word, "word"),
                FIELD_OF (byte_ranges, ranges, "ranges"),
-               FIELD_OF (pairs, lines, "lines"), FIELD_UNKNOWN (unknown));
+               FIELD_OF (pairs, lines, "lines"),
+               FIELD_ARRAY (SCHEMA_TEXT, pair, "pair"),
+               FIELD_UNKNOWN (unknown));
 #undef SELF
 
 static const struct {
@@ -40,6 +43,9 @@ static const struct {
     "'ranges':[[1,2],[0,0]],'lines':{'b':'1','':''},'newer':[{}]}",
     NULL, true },
   { "{'name':'','size':null}", NULL, true },
+  { "{'name':'','size':null,'pair':['a']}", NULL, true },
+  { "{'name':'','pair':[1,'b','c']}", "{'name':'','size':null,'pair':['','b']}",
+    true },
   { "{'name':'\\u001b','size':-1,'on':false,'word':'ab\\u00e4','ranges':[]}",
     "{'name':'?','size':null,'word':'ab?'}", true },
   { "{'name':1,'limit':'1','on':1,'note':[],'ranges':[1],'lines':{'a':2}}",

@@ -527,7 +527,7 @@ list_volumes (const struct facts *facts, struct decision *plan)
           id = old[k].id;
       if (plan->ids[i] != 0 && id != 0 && !has_volume (record, id))
         record->volumes[record->volume_count++] = (struct record_volume){
-          id, copy->name
+          .id = id, .name = copy->name
         };
     }
 }

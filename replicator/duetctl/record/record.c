@@ -10,56 +10,42 @@
 
 #define ALWAYS .always = true
 
-#define SELF record_file_host
-static SCHEMA_STRUCT (record_file_host, OBJECT, FIELD_ID (id, "id", ALWAYS),
-                      FIELD (name, "name", ALWAYS),
-                      FIELD_OF (strings, addresses, "addresses", ALWAYS),
-                      FIELD (ssh_address, "ssh_address", ALWAYS),
-                      FIELD (ssh_port, "ssh_port", ALWAYS),
-                      FIELD_ID (login, "login", ALWAYS),
-                      FIELD_OF (strings, secrets, "secrets"),
-                      FIELD (may_log_in, "may_log_in"),
-                      FIELD_UNKNOWN (unknown));
+#define SELF record_host
+static SCHEMA_STRUCT (
+  record_host, OBJECT, FIELD_ID (id, "id", ALWAYS),
+  FIELD (name, "name", ALWAYS),
+  FIELD_ARRAY (SCHEMA_TEXT, addresses, "addresses", ALWAYS),
+  FIELD (ssh_address, "ssh_address", ALWAYS),
+  FIELD (ssh_port, "ssh_port", ALWAYS), FIELD_ID (login, "login", ALWAYS),
+  FIELD_ARRAY (SCHEMA_ID, secrets, "secrets", KNOWN_IF (has_secrets)),
+  FIELD (may_log_in, "may_log_in"), FIELD_UNKNOWN (unknown));
 #undef SELF
-#define SELF record_file_volume
-static SCHEMA_STRUCT (record_file_volume, OBJECT, FIELD_ID (id, "id", ALWAYS),
+#define SELF record_volume
+static SCHEMA_STRUCT (record_volume, OBJECT, FIELD_ID (id, "id", ALWAYS),
                       FIELD (name, "name", ALWAYS), FIELD_UNKNOWN (unknown));
 #undef SELF
-static SCHEMA_VECTOR (record_file_hosts, LIST, record_file_host);
-static SCHEMA_VECTOR (record_file_volumes, LIST, record_file_volume);
+static SCHEMA_VECTOR (record_hosts, LIST, record_host);
+static SCHEMA_VECTOR (record_volumes, LIST, record_volume);
 #define SELF record_file
 SCHEMA_STRUCT (record_file, OBJECT, FIELD (format, "format", ALWAYS),
                FIELD_ID (id, "id", ALWAYS),
                FIELD (revision, "revision", ALWAYS),
-               FIELD_OF (record_file_hosts, hosts, "hosts", ALWAYS),
-               FIELD_OF (record_file_hosts, retired, "retired", ALWAYS),
+               FIELD_OF (record_hosts, hosts, "hosts", ALWAYS),
+               FIELD_OF (record_hosts, retired, "retired", ALWAYS),
                FIELD_ID (key, "key", ALWAYS),
                FIELD_ID (witness, "witness", .or_null = true),
-               FIELD_OF (record_file_volumes, volumes, "volumes", ALWAYS),
+               FIELD_OF (record_volumes, volumes, "volumes", ALWAYS),
                FIELD_UNKNOWN (unknown));
 #undef SELF
 
 static size_t
-parse_hosts (struct record_file_hosts list, struct record_host *hosts,
-             size_t most)
+parse_hosts (struct record_hosts list, struct record_host *hosts, size_t most)
 {
   size_t count = list.count < most ? list.count : most;
 
   for (size_t i = 0; i < count; i++) {
-    const struct record_file_host *host = &list.at[i];
-
-    hosts[i] = (struct record_host){
-      .id = host->id,
-      .name = host->name,
-      .ssh_address = host->ssh_address,
-      .ssh_port = (unsigned) host->ssh_port,
-      .login = host->login,
-      .may_log_in = host->may_log_in,
-    };
-    for (size_t j = 0; j < host->addresses.count && j < HOST_ADDRESSES; j++)
-      hosts[i].addresses[j] = host->addresses.at[j];
-    for (size_t j = 0; j < host->secrets.count && j < SECRETS; j++)
-      hosts[i].secrets[j] = strtoull (host->secrets.at[j], NULL, 16);
+    hosts[i] = list.at[i];
+    hosts[i].unknown = NULL;
   }
   return count;
 }
@@ -82,53 +68,32 @@ record_parse (const struct record_file *file, struct record *record)
     abort ();
   vector_foreach (one, file->volumes)
     record->volumes[record->volume_count++] = (struct record_volume){
-      one->id, one->name
+      .id = one->id, .name = one->name
     };
   return true;
-}
-
-static struct record_file_hosts
-copy_hosts (const struct record_host *hosts, size_t count, bool are_retired)
-{
-  struct record_file_hosts list = {};
-
-  for (const struct record_host *host = hosts; host < hosts + count; host++) {
-    struct record_file_host copy = {
-      .id = host->id,
-      .name = lists_copy_text (host->name),
-      .ssh_address = lists_copy_text (host->ssh_address),
-      .ssh_port = host->ssh_port,
-      .login = host->login,
-      .may_log_in = host->may_log_in,
-    };
-
-    for (size_t i = 0; i < HOST_ADDRESSES && host->addresses[i] != NULL; i++)
-      lists_add_text (&copy.addresses, "%s", host->addresses[i]);
-    for (size_t i = 0; i < SECRETS && are_retired; i++)
-      lists_add_text (&copy.secrets, "%016" PRIx64, host->secrets[i]);
-    vector_add (&list, copy);
-  }
-  return list;
 }
 
 struct record_file
 record_to_file (const struct record *record)
 {
-  struct record_file file = {
+  struct record copy = *record;
+  struct record_file file = {};
+  const struct record_file borrowed = {
     .format = 1,
-    .id = record->id,
-    .revision = record->revision,
-    .key = record->key,
-    .witness = record->witness,
-    .hosts = copy_hosts (record->hosts, record->host_count, false),
-    .retired = copy_hosts (record->retired, record->retired_count, true),
+    .id = copy.id,
+    .revision = copy.revision,
+    .key = copy.key,
+    .witness = copy.witness,
+    .hosts = { copy.hosts, copy.host_count },
+    .retired = { copy.retired, copy.retired_count },
+    .volumes = { copy.volumes, copy.volume_count },
   };
 
-  for (size_t i = 0; i < record->volume_count; i++)
-    vector_add (&file.volumes,
-                (struct record_file_volume){
-                  .id = record->volumes[i].id,
-                  .name = lists_copy_text (record->volumes[i].name) });
+  vector_foreach (host, borrowed.hosts)
+    host->has_secrets = false;
+  vector_foreach (host, borrowed.retired)
+    host->has_secrets = true;
+  record_file_set (&file, &borrowed);
   return file;
 }
 

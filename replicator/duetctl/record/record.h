@@ -4,7 +4,7 @@
  * their ids which hosts and volumes belong to the pair.  Names and addresses
  * are attributes.  Only change/ writes it; docs/disk-format.md has the format.
  *
- * No text in struct record is NULL, and none belongs to it.
+ * No name or ssh_address in struct record is NULL, and no text belongs to it.
  */
 #ifndef DUET_DUETCTL_RECORD_H
 #define DUET_DUETCTL_RECORD_H
@@ -34,11 +34,13 @@ struct record_host {
   /* Only for a retired host: */
   uint64_t secrets[SECRETS]; /* those that it has */
   bool may_log_in;           /* a host may still accept its key */
+  bool has_secrets;          /* the file lists them; record_to_file sets this */
+  const char *unknown;       /* see struct record_file */
 };
 
 struct record_volume {
   uint64_t id;
-  const char *name;
+  const char *name, *unknown;
 };
 
 struct record {
@@ -52,27 +54,17 @@ struct record {
   uint64_t witness; /* the id of its instance; 0: none */
 };
 
-/* The record as it is stored and sent.  It owns its texts. */
-struct record_file_host {
-  uint64_t id, ssh_port, login;
-  const char *name, *ssh_address;
-  struct strings addresses, secrets;
-  bool may_log_in;
-  const char *unknown; /* keeps the keys that this release does not know */
-};
+VECTOR (record_hosts, struct record_host);
+VECTOR (record_volumes, struct record_volume);
 
-struct record_file_volume {
-  uint64_t id;
-  const char *name, *unknown;
-};
-
-VECTOR (record_file_hosts, struct record_file_host);
-VECTOR (record_file_volumes, struct record_file_volume);
-
+/* The record as it is stored and sent.  It owns its texts.  Each "unknown"
+ * keeps the keys that this release does not know.  In struct record, it is
+ * NULL.
+ */
 struct record_file {
   uint64_t format, id, revision, key, witness;
-  struct record_file_hosts hosts, retired;
-  struct record_file_volumes volumes;
+  struct record_hosts hosts, retired;
+  struct record_volumes volumes;
   const char *unknown;
 };
 

@@ -70,7 +70,10 @@ clear (const struct schema *type, char *at)
   if (type->kind == SCHEMA_LIST || type->kind == SCHEMA_MAP)
     for (size_t i = 0; i < list->count; i++)
       clear (type->item, list->at + i * type->item->size);
-  if (owns_text (type->kind) || type->item != NULL)
+  if (type->kind == SCHEMA_ARRAY)
+    for (size_t i = 0; i < type->size; i += type->item->size)
+      clear (type->item, at + i);
+  else if (owns_text (type->kind) || type->item != NULL)
     free (*(any_pointer *) at);
   memset (at, 0, type->size);
 }
@@ -101,6 +104,7 @@ has_type (const struct schema *type, const json_t *json)
   case SCHEMA_OBJECT:
   case SCHEMA_MAP: return json_is_object (json);
   case SCHEMA_TUPLE:
+  case SCHEMA_ARRAY:
   case SCHEMA_LIST: return json_is_array (json);
   default: return json != NULL;
   }
@@ -234,6 +238,11 @@ parse (const struct schema *type, char *at, const json_t *json)
     list_foreach (item, json)
       is_valid &= parse (type->item,
                          add_item (type->item, (struct any_vector *) at), item);
+    break;
+  case SCHEMA_ARRAY:
+    list_foreach (item, json)
+      if (item_i < type->size / type->item->size)
+        is_valid &= parse (type->item, at + item_i * type->item->size, item);
     break;
   case SCHEMA_MAP:
     return parse_map (type->item, (struct any_vector *) at, json);
@@ -415,6 +424,20 @@ render_vector (const struct schema *type, const struct any_vector *list)
 }
 
 static json_t *
+render_array (const struct schema *type, const char *at)
+{
+  const struct schema *item = type->item;
+  json_t *all = json_array ();
+
+  for (const char *one = at; one < at + type->size; one += item->size) {
+    if (owns_text (item->kind) && *(const char *const *) one == NULL)
+      break;
+    json_array_append_new (all, render (item, one));
+  }
+  return all;
+}
+
+static json_t *
 render (const struct schema *type, const char *at)
 {
   const char *const *text = (const char *const *) at;
@@ -449,6 +472,7 @@ render (const struct schema *type, const char *at)
     return json;
   case SCHEMA_LIST:
   case SCHEMA_MAP: return render_vector (type, (const struct any_vector *) at);
+  case SCHEMA_ARRAY: return render_array (type, at);
   case SCHEMA_POINTER: return render (type->item, *(const any_pointer *) at);
   default: return NULL;
   }

@@ -37,6 +37,8 @@ enum schema_kind {
    * or objects that begin with a FIELD_KEY.
    */
   SCHEMA_MAP,
+  /* An array, stored as a list.  A longer list is cut.  A NULL text ends it. */
+  SCHEMA_ARRAY,
   SCHEMA_POINTER, /* to an item on the heap */
   SCHEMA_CUSTOM,  /* see schema-json.h */
 };
@@ -176,6 +178,14 @@ void schema_clear (struct schema_ref ref);
 #define FIELD_OF(name, member, text, ...)                                   \
   { .key = text, .offset = offsetof (struct SELF, member),                  \
     .type = _Generic (SCHEMA_MEMBER (member), struct name: &name##_schema), \
+    __VA_ARGS__ }
+/* An array whose items have the kind HOW. */
+#define FIELD_ARRAY(how, member, text, ...)                           \
+  { .key = text, .offset = offsetof (struct SELF, member),            \
+    .type = &(const struct schema){                                   \
+      .kind = SCHEMA_ARRAY, .size = sizeof SCHEMA_MEMBER (member),    \
+      .item = &(const struct schema){                                 \
+        .kind = how, .size = sizeof *SCHEMA_MEMBER (member) } },      \
     __VA_ARGS__ }
 /* clang-format on */
 #define FIELD_ID(member, ...)  FIELD_AS (SCHEMA_ID, member, __VA_ARGS__)
