@@ -73,7 +73,7 @@ add_volume (struct ledger *ledger, const struct place_view *view,
   double growth = growth_of (volume);
 
   for (int i = 0; i < view->host_count; i++) {
-    struct ledger_host *host = &ledger->hosts[i];
+    struct ledger_sums *host = &ledger->hosts[i];
     bool has_copy = place_has_copy (volume, i);
 
     if (volume->target == i || (has_copy && !volume->is_in_sync))
@@ -103,7 +103,7 @@ ledger_open (struct ledger *ledger, const struct place_view *view,
     const struct world_host *host = &view->hosts[i];
     const struct place_pool *own = &view->pools[i][pool];
 
-    ledger->hosts[i] = (struct ledger_host){
+    ledger->hosts[i] = (struct ledger_sums){
       .free_bytes = (int64_t) own->free_bytes,
       .total_bytes = (int64_t) own->total_bytes,
       .takes_copies = host->is_up == FACT_YES && !host->is_leaving &&
@@ -132,7 +132,7 @@ ledger_move (struct ledger *ledger, struct place_volume *volume, int copy,
              int to, uint64_t bytes)
 {
   int from = volume->hosts[copy];
-  struct ledger_host *old = &ledger->hosts[from], *new = &ledger->hosts[to];
+  struct ledger_sums *old = &ledger->hosts[from], *new = &ledger->hosts[to];
   int64_t size = ledger_size (volume);
   double growth = growth_of (volume);
   size_t rank = 0;
@@ -159,7 +159,7 @@ ledger_move (struct ledger *ledger, struct place_volume *volume, int copy,
 /* ----------------------------------------------------------------- one host */
 
 static int64_t
-reserve_of (const struct ledger_host *host)
+reserve_of (const struct ledger_sums *host)
 {
   return host->total_bytes / 100 * PLACE_RESERVE_PERCENT;
 }
@@ -190,7 +190,7 @@ ledger_lack (const struct ledger *ledger, const struct place_volume *volume,
 double
 ledger_weigh (const struct ledger *ledger, int host)
 {
-  const struct ledger_host *own = &ledger->hosts[host];
+  const struct ledger_sums *own = &ledger->hosts[host];
   double room = (double) MAX (own->free_bytes - own->planned_bytes, 0);
 
   return room * room / (room + own->growth + 1) /
@@ -200,7 +200,7 @@ ledger_weigh (const struct ledger *ledger, int host)
 double
 ledger_fill (const struct ledger *ledger, int host)
 {
-  const struct ledger_host *own = &ledger->hosts[host];
+  const struct ledger_sums *own = &ledger->hosts[host];
 
   return 1 - (double) own->free_bytes / (double) MAX (own->total_bytes, 1);
 }

@@ -23,7 +23,7 @@ struct ledger_volume {
 
 struct ledger {
   int host_count;
-  struct ledger_host {
+  struct ledger_sums {
     int64_t free_bytes; /* negative if more is promised than there is */
     int64_t total_bytes;
     int64_t planned_bytes; /* the queue will bring them */

@@ -101,7 +101,7 @@ rank_of (const struct place_view *view, const struct ledger *ledger,
     STAYS = 2 * ALL_CAN_GROW,
     KEEPS_SPARES = 2 * STAYS,
   };
-  const struct ledger_host *own = &ledger->hosts[host];
+  const struct ledger_sums *own = &ledger->hosts[host];
   uint64_t room = (uint64_t) ledger_room (ledger, host);
   uint64_t bytes = place_size (volume) + volume->incoming_bytes;
   unsigned rank = view->pools[host][volume->pool].is_draining ? 0 : STAYS;

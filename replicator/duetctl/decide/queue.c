@@ -105,7 +105,7 @@ makes_room (const struct place_view *view, const struct queue_move *move)
   if (!place_has_outdated (view, move->volume->pool, move->from))
     return false;
   ledger_open (&ledger, view, move->volume->pool, NULL);
-  const struct ledger_host *host = &ledger.hosts[move->from];
+  const struct ledger_sums *host = &ledger.hosts[move->from];
 
   return host->free_bytes < host->total_bytes / 100 * PLACE_RESERVE_PERCENT;
 }

@@ -442,7 +442,7 @@ is_hopeless (const struct ledger *ledger, int lost)
     if (place_has_copy (&ledger->large[i], lost))
       room -= ledger->large[i].bytes;
   for (int i = 0; i < ledger->host_count; i++) {
-    const struct ledger_host *host = &ledger->hosts[i];
+    const struct ledger_sums *host = &ledger->hosts[i];
     int64_t usable = host->free_bytes -
       host->total_bytes / 100 * PLACE_RESERVE_PERCENT;
 

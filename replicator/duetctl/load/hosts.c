@@ -18,10 +18,10 @@
 enum { RETRY_MS = 30000 };
 
 static void
-connect_host (struct load_host *host, const char *via)
+connect_host (struct load_connection *other, const char *via)
 {
   CLEANUP_CLOSE int errors = open ("/dev/null", O_WRONLY | O_CLOEXEC);
-  const char *const *command = remote_command (via, host->node,
+  const char *const *command = remote_command (via, other->node,
                                                WORDS ("top", "--second"));
   int ends[2];
 
@@ -34,22 +34,22 @@ connect_host (struct load_host *host, const char *via)
   if (child == -1)
     close (ends[0]);
   else {
-    host->child = child;
-    host->socket = ends[0];
+    other->child = child;
+    other->socket = ends[0];
   }
 }
 
 static void
-disconnect_host (struct load_host *host)
+disconnect_host (struct load_connection *other)
 {
-  if (host->child != 0) {
-    close (host->socket);
-    kill (host->child, SIGKILL);
-    waitpid (host->child, NULL, 0);
+  if (other->child != 0) {
+    close (other->socket);
+    kill (other->child, SIGKILL);
+    waitpid (other->child, NULL, 0);
   }
-  free (host->input);
-  *host = (struct load_host){ .node = host->node,
-                              .retry_ms = clock_ms () + RETRY_MS };
+  free (other->input);
+  *other = (struct load_connection){ .node = other->node,
+                                     .retry_ms = clock_ms () + RETRY_MS };
 }
 
 /* Returns true if a login has begun. */
@@ -60,43 +60,43 @@ connect_hosts (struct load_hosts *hosts)
   bool has_begun = false;
 
   for (size_t i = 0; i < hosts->count && hosts->via != NULL; i++) {
-    struct load_host *host = &hosts->others[i];
+    struct load_connection *other = &hosts->others[i];
 
-    if (host->child != 0 || clock_ms () < host->retry_ms)
+    if (other->child != 0 || clock_ms () < other->retry_ms)
       continue;
     if (!silent.is_tested)
       silent = silent_hosts_find (hosts->pair);
-    host->retry_ms = clock_ms () + RETRY_MS;
-    if (!silent_hosts_have (&silent, host->node->name))
-      connect_host (host, hosts->via);
-    has_begun |= host->child != 0;
+    other->retry_ms = clock_ms () + RETRY_MS;
+    if (!silent_hosts_have (&silent, other->node->name))
+      connect_host (other, hosts->via);
+    has_begun |= other->child != 0;
   }
   return has_begun;
 }
 
 /* Reads what has arrived.  Lines of a login script are skipped. */
 static void
-receive (struct load_host *host, struct load_sample *sample)
+receive (struct load_connection *other, struct load_sample *sample)
 {
   char bytes[65536], *end;
-  ssize_t count = recv (host->socket, bytes, sizeof bytes, MSG_DONTWAIT);
+  ssize_t count = recv (other->socket, bytes, sizeof bytes, MSG_DONTWAIT);
 
   if (count <= 0) {
-    disconnect_host (host);
+    disconnect_host (other);
     return;
   }
-  format_append (&host->input, "%.*s", (int) count, bytes);
-  while ((end = strchr (host->input, '\n')) != NULL) {
+  format_append (&other->input, "%.*s", (int) count, bytes);
+  while ((end = strchr (other->input, '\n')) != NULL) {
     struct load_sample line = { .host = sample->host };
 
-    schema_load (AS (load_sample, &line), NO_STRUCT, host->input,
-                 (size_t) (end - host->input));
+    schema_load (AS (load_sample, &line), NO_STRUCT, other->input,
+                 (size_t) (end - other->input));
     load_sample_clear (line.exists ? sample : &line);
     if (line.exists) {
       *sample = line;
-      host->is_asked = false;
+      other->is_asked = false;
     }
-    memmove (host->input, end + 1, strlen (end + 1) + 1);
+    memmove (other->input, end + 1, strlen (end + 1) + 1);
   }
 }
 
@@ -110,11 +110,11 @@ await_samples (struct load_hosts *hosts, struct load_sample *samples,
     bool is_any_asked = false;
 
     for (size_t i = 0; i < hosts->count; i++) {
-      const struct load_host *host = &hosts->others[i];
+      const struct load_connection *other = &hosts->others[i];
 
-      polled[i] = (struct pollfd){ .fd = host->is_asked ? host->socket : -1,
+      polled[i] = (struct pollfd){ .fd = other->is_asked ? other->socket : -1,
                                    .events = POLLIN };
-      is_any_asked |= host->is_asked;
+      is_any_asked |= other->is_asked;
     }
     if (!is_any_asked ||
         poll (polled, hosts->count, (int) (until_ms - now_ms)) <= 0)
@@ -140,14 +140,14 @@ load_hosts_sample (struct load_hosts *hosts)
   struct load_samples *samples = &hosts->samples;
 
   for (size_t i = 0; i < hosts->count; i++) {
-    struct load_host *host = &hosts->others[i];
+    struct load_connection *other = &hosts->others[i];
 
     load_sample_clear (&samples->list[1 + i]);
-    samples->list[1 + i].host = host->node->name;
-    if (host->child != 0 && !host->is_asked)
-      host->is_asked = send (host->socket, "\n", 1, MSG_NOSIGNAL) == 1;
-    if (host->child != 0 && !host->is_asked)
-      disconnect_host (host);
+    samples->list[1 + i].host = other->node->name;
+    if (other->child != 0 && !other->is_asked)
+      other->is_asked = send (other->socket, "\n", 1, MSG_NOSIGNAL) == 1;
+    if (other->child != 0 && !other->is_asked)
+      disconnect_host (other);
   }
   if (!logs_in)
     sample_this_host (hosts, &samples->list[0]);

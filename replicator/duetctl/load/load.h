@@ -95,7 +95,8 @@ struct load_sampler {
 /* Measures the time since the last call.  The result belongs to SAMPLER. */
 const struct load_sample *load_sample (struct load_sampler *sampler);
 
-struct load_host {
+/* The connection over which another host sends its samples. */
+struct load_connection {
   const struct conf_node *node;
   pid_t child; /* 0: not connected */
   int socket;
@@ -110,7 +111,7 @@ struct load_hosts {
   char name[CONF_HOST];
   struct load_sampler sampler;
   struct load_samples samples;
-  struct load_host others[CONF_HOSTS];
+  struct load_connection others[CONF_HOSTS];
   size_t count;
 };
 
