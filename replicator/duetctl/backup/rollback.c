@@ -110,27 +110,29 @@ has_no_clients (const struct node_state *node)
 }
 
 /* A client that has just disconnected is still counted briefly. */
-static struct snapshot_node
+static struct node_status
 ask_without_clients (const struct rollback *rollback, int *status)
 {
-  struct snapshot_node node = snapshot_node_take (
-    ask_for_status (rollback->socket, status));
+  struct node_status node = ask_for_status (rollback->socket, status);
 
   if (rollback->force || node.state.connections == 0)
     return node;
-  snapshot_node_take (AWAIT (.control = rollback->socket,
-                             .is_over = has_no_clients, .limit_ms = LEAVE_MS));
-  return snapshot_node_take (ask_for_status (rollback->socket, status));
+  node_status_clear (&node);
+  AUTO (node_status, last) = AWAIT (.control = rollback->socket,
+                                    .is_over = has_no_clients,
+                                    .limit_ms = LEAVE_MS);
+
+  return ask_for_status (rollback->socket, status);
 }
 
 /* Checks that this node serves and that no other client can write. */
 static bool
 check_idle (struct rollback *rollback, int *status)
 {
-  struct snapshot_node node = ask_without_clients (rollback, status);
+  AUTO (node_status, node) = ask_without_clients (rollback, status);
   bool has_clients = node.state.connections > 0;
 
-  if (!node.has_answered)
+  if (!node.exists)
     return false;
   rollback->has_clients |= has_clients;
   rollback->resumes = node.state.is_rolling_back;
@@ -145,14 +147,16 @@ check_idle (struct rollback *rollback, int *status)
   ask_allow_role_change (false);
   if (!node.state.is_in_charge)
     return fail_with (
-      false, "run the command on the node that serves.  This one is %s.",
-      node.role);
+      false, "run the command on the node that serves.  This one is %s: %s.",
+      format_or_dash (node.state_name), format_or_dash (node.reason_text));
   if (!has_clients || rollback->force)
     return true;
+  CLEANUP_FREE char *clients = lists_join (node.clients, ", ");
+
   return fail_with (false,
                     "clients are connected%s%s.  Unmount the volume and "
                     "disconnect them,\nor use --force.",
-                    node.clients[0] != '\0' ? ": " : "", node.clients);
+                    clients[0] != '\0' ? ": " : "", clients);
 }
 
 /* Tells the node that a rollback to NAME has begun, or that it has ended if
@@ -422,9 +426,9 @@ rollback_run (struct rollback_request *request)
 static int
 resume (struct rollback_request *request)
 {
-  struct snapshot_node node = snapshot_node_take (
-    AWAIT (.control = request->socket, .is_over = await_current,
-           .limit_ms = START_MS));
+  AUTO (node_status, node) = AWAIT (.control = request->socket,
+                                    .is_over = await_current,
+                                    .limit_ms = START_MS);
   int status;
 
   if (!await_current (&node.state))
@@ -432,7 +436,8 @@ resume (struct rollback_request *request)
                       "%s: the rollback waits until this copy is known to be "
                       "current.  See: duetctl status %s",
                       request->volume, request->volume);
-  request->options.name = node.state.is_rolling_back ? node.rollback : NULL;
+  request->options.name = node.state.is_rolling_back ? node.snapshots.rollback
+                                                     : NULL;
   if (request->options.name == NULL)
     return request->no_undo ? delete_safety (request->socket) : EXIT_OK;
   status = snapshot_serve_here (request->socket);
@@ -487,16 +492,17 @@ is_void_since (const char *path, const char *name)
 static uint64_t
 needed_bytes (const char *path, const char *name)
 {
-  struct snapshot_node node = snapshot_node_take (ask_status_quietly (path));
+  AUTO (node_status, node) = ask_status_quietly (path);
   AUTO (snapshot_changes, changes) = {};
-  uint64_t used = node.has_space ? node.used_bytes : node.size_bytes;
+  uint64_t used = node.space.exists ? node.space.used_bytes : node.size_bytes;
   int ignored;
 
   complain_silence (true);
   if (!node.state.is_rolling_back && !is_void_since (path, name))
     changes = snapshot_ask_changes (path, name, NULL, &ignored);
   complain_silence (false);
-  return least (snapshot_changed_bytes (&changes), used + node.snapshot_bytes);
+  return least (snapshot_changed_bytes (&changes),
+                used + node.snapshots.disk_bytes);
 }
 
 static bool
@@ -534,7 +540,7 @@ bytes_on (const struct location *location, int copy, struct counts volumes)
  */
 static bool
 check_room (const struct rollback_request *request,
-            const struct snapshot_node *node, const char *volumes,
+            const struct node_status *node, const char *volumes,
             const char *via)
 {
   CLEANUP_LOCATION struct location location = location_find (request->volume);
@@ -546,7 +552,7 @@ check_room (const struct rollback_request *request,
     lists_count (&needed, socket->key,
                  needed_bytes (socket->value, request->options.name));
   for (int i = 0; i < location.count; i++) {
-    bool is_written = i == snapshot_copy_of (&location, node) ||
+    bool is_written = i == location_copy_of (&location, node) ||
       node->state.is_connected;
     uint64_t free_bytes;
 
@@ -565,8 +571,7 @@ rollback_check (const struct rollback_request *request, const char *volumes,
 {
   const char *volume = request->volume, *name = request->options.name;
   int status;
-  struct snapshot_node node = snapshot_node_take (
-    ask_status_quietly (request->socket));
+  AUTO (node_status, node) = ask_status_quietly (request->socket);
   AUTO (snapshot_list, all) = snapshot_list (request->socket, NULL, &status);
   bool connected = node.state.is_connected;
   size_t here = 0, there = 0;

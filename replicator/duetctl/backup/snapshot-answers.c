@@ -2,7 +2,6 @@
 /*
  * snapshot-answers.c: the answers of a node about snapshots.
  */
-#include "duetctl/host/files.h"
 #include "duetctl/host/task.h"
 #include "snapshot.h"
 
@@ -19,33 +18,6 @@ SCHEMA_STRUCT (snapshot_done, OBJECT, FIELD_EXISTS (exists),
                FIELD (took_us, "took_us", KNOWN_IF (has_times)),
                FIELD (held_ms, "held_ms", KNOWN_IF (has_times)));
 #undef SELF
-
-#define set_text(field, text) snprintf (field, sizeof field, "%s", text)
-
-struct snapshot_node
-snapshot_node_take (struct node_status status)
-{
-  struct snapshot_node node = {
-    .has_answered = status.exists,
-    .state = status.state,
-    .is_exclusive = status.is_exclusive,
-    .has_space = status.space.exists,
-    .size_bytes = status.size_bytes,
-    .used_bytes = status.space.used_bytes,
-    .snapshot_bytes = status.snapshots.disk_bytes,
-  };
-  CLEANUP_FREE char *clients = lists_join (status.clients, ", ");
-
-  set_text (node.clients, clients);
-  set_text (node.volume_id, status.volume_id);
-  set_text (node.node_id, status.node_id);
-  set_text (node.name, status.name);
-  set_text (node.rollback, status.snapshots.rollback);
-  files_format (node.role, "%s: %s", format_or_dash (status.state_name),
-                format_or_dash (status.reason_text));
-  node_status_clear (&status);
-  return node;
-}
 
 int
 snapshot_serve_here (const char *path)

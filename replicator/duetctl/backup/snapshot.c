@@ -6,14 +6,6 @@
 #include "duetctl/host/location.h"
 #include "exportname.h"
 
-int
-snapshot_copy_of (const struct location *location,
-                  const struct snapshot_node *node)
-{
-  return location->is_in_cluster ? location_copy_on (location, node->name)
-                                 : location_copy_of (location, NULL);
-}
-
 bool
 snapshot_is (const struct snapshot_item *snapshot, const char *word)
 {
@@ -137,8 +129,8 @@ delete_there (const char *path, const char *via, const char *volume,
 {
   const char *const words[] = { "snapshot", what, "--", name, volume, NULL };
   CLEANUP_LOCATION struct location location = location_find (volume);
-  struct snapshot_node node = snapshot_node_take (ask_status_quietly (path));
-  int copy = snapshot_copy_of (&location, &node);
+  AUTO (node_status, node) = ask_status_quietly (path);
+  int copy = location_copy_of (&location, &node);
   const struct conf_node *peer = copy != -1 ? location.hosts[1 - copy] : NULL;
 
   if (peer != NULL && location_is_local (&location, 1 - copy))

@@ -13,20 +13,6 @@
 
 /* ------------------------------------------------------ snapshot-answers.c */
 
-/* What the operations on snapshots need from the status of a node.  See
- * health/node-status.h.
- */
-struct snapshot_node {
-  bool has_answered;
-  struct node_state state;
-  char volume_id[ID_TEXT], node_id[ID_TEXT], name[CONF_HOST];
-  char rollback[2 * CONF_VOLUME];
-  char role[PATH_MAX];    /* its state and the reason, for a message */
-  char clients[PATH_MAX]; /* their names, with commas */
-  bool is_exclusive, has_space;
-  uint64_t size_bytes, used_bytes, snapshot_bytes;
-};
-
 /* In these answers, "exists" is false if the request has failed. */
 struct snapshot_changes {
   bool exists;
@@ -46,8 +32,6 @@ struct snapshot_done {
 SCHEMA_DECLARE (snapshot_changes);
 SCHEMA_DECLARE (snapshot_done);
 
-/* Frees STATUS. */
-struct snapshot_node snapshot_node_take (struct node_status status);
 /* The request to "create", "delete" or "release" the snapshot SNAPSHOT. */
 #define snapshot_request(what, snapshot) \
   REQUEST ("snapshot", .action = what, .name = snapshot)
@@ -68,10 +52,6 @@ bool snapshot_read_task (const char *volume, bool *no_undo);
 
 /* -------------------------------------------------------------- snapshot.c */
 
-/* Like location_copy_of. */
-struct location;
-int snapshot_copy_of (const struct location *location,
-                      const struct snapshot_node *node);
 /* Lists the snapshots with the name or id NAME, or all if NAME is NULL. */
 struct snapshot_list snapshot_list (const char *path, const char *name,
                                     int *status);

@@ -46,11 +46,10 @@ bool
 adopt_states (const struct mirror *mirror, struct entry *entry)
 {
   const char *copy = entry->copy;
-  struct snapshot_node status = copy_start (copy, 0) ? mirror_status (copy)
-                                                     : (struct snapshot_node){};
-  AUTO (snapshot_list, snapshots) = status.has_answered
-    ? mirror_snapshots (copy)
-    : (struct snapshot_list){};
+  AUTO (node_status, status) = copy_start (copy, 0) ? mirror_status (copy)
+                                                    : (struct node_status){};
+  AUTO (snapshot_list, snapshots) = status.exists ? mirror_snapshots (copy)
+                                                  : (struct snapshot_list){};
   const char *node = status.node_id;
   uint64_t damaged = entry->damaged;
 

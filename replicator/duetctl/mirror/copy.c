@@ -77,10 +77,11 @@ copy_configure (const char *name, uint64_t size, bool is_copy)
 bool
 copy_start (const char *name, uint64_t size)
 {
-  bool runs = snapshot_node_take (volume_ask_status (name, NULL)).has_answered;
+  AUTO (node_status, status) = volume_ask_status (name, NULL);
 
-  return mirror_this_node (name) == -1 ? copy_configure (name, size, true)
-                                       : runs || units_start (name) == EXIT_OK;
+  return mirror_this_node (name) == -1
+    ? copy_configure (name, size, true)
+    : status.exists || units_start (name) == EXIT_OK;
 }
 
 bool
@@ -95,8 +96,7 @@ copy_check_peer (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   const struct conf_node *peer = volume_other_node (conf);
-  struct snapshot_node status = snapshot_node_take (
-    volume_ask_status (name, conf));
+  AUTO (node_status, status) = volume_ask_status (name, conf);
 
   if (peer == NULL || await_two_copies (&status.state) ||
       !volume_is_on_peer (mirror_via (), peer, name, true))

@@ -147,9 +147,7 @@ uint64_t mirror_changed_bytes (const char *volume, const char *snapshot,
                                uint64_t end);
 #define mirror_is_unchanged(volume, snapshot) \
   (mirror_changed_bytes (volume, snapshot, UINT64_MAX) == 0)
-struct snapshot_node mirror_status (const char *volume);
-/* The same without a message, and from any node (find_node_status). */
-#define mirror_any_status(volume) snapshot_node_take (find_node_status (volume))
+struct node_status mirror_status (const char *volume);
 struct snapshot_list mirror_snapshots (const char *volume);
 /* WHAT is "create", "delete" or "release". */
 bool mirror_snapshot (const char *volume, const char *what, const char *name);

@@ -68,10 +68,9 @@ mirror_connect (const char *volume, const char *export)
   struct nbd_reader_backup_options nodes = { .name = NULL };
   struct nbd_handle *nbd = NULL;
   CLEANUP_LOCATION struct location location = location_find (volume);
-  struct snapshot_node node = location.is_in_cluster
-    ? mirror_any_status (volume)
-    : (struct snapshot_node){};
-  int copy = snapshot_copy_of (&location, &node);
+  AUTO (node_status, node) = location.is_in_cluster ? find_node_status (volume)
+                                                    : (struct node_status){};
+  int copy = location_copy_of (&location, &node);
 
   if (copy != -1 && nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK)
     nbd = snapshot_open_at (nodes.from[location_index (&location, copy)], "",
@@ -167,13 +166,13 @@ mirror_next_extent (const struct plan *plan, uint64_t at)
   return (struct extent){ next.offset + done, next.length - done, next.zero };
 }
 
-struct snapshot_node
+struct node_status
 mirror_status (const char *volume)
 {
   struct node_status status = {};
 
   ask_volume_current (volume, REQUEST ("status"), AS (node_status, &status));
-  return snapshot_node_take (status);
+  return status;
 }
 
 struct snapshot_list

@@ -24,13 +24,13 @@ sending_hash (uint8_t entry[PIECE_HASH], uint64_t offset, const uint8_t *bytes,
 
 struct sending *
 sending_open (const char *volume, const char *snapshot,
-              const struct snapshot_node *status)
+              const struct node_status *status)
 {
   WATCHDOG (volume);
   struct sending *sending = calloc (1, sizeof *sending);
   CLEANUP_LOCATION struct location location = location_find (volume);
   const struct volume_conf *conf = location.conf;
-  int copy = snapshot_copy_of (&location, status);
+  int copy = location_copy_of (&location, status);
   int asked = copy != -1 ? location_index (&location, copy) : -1;
 
   if (sending == NULL)

@@ -34,7 +34,7 @@ source_volume (const char *name, bool all, uint64_t guest)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  struct snapshot_node status = mirror_any_status (name);
+  AUTO (node_status, status) = find_node_status (name);
 
   return (struct message_volume){
     .name = lists_copy_text (name),
@@ -329,11 +329,12 @@ tidy (struct source *source, struct message_keeps keep)
 /* Checks that a snapshot of the volume ID is a valid state.  Sets *STATUS. */
 static bool
 check_volume (const struct source *source, const char *id,
-              struct snapshot_node *status)
+              struct node_status *status)
 {
   const char *volume = name_of (source, id);
 
-  if (volume == NULL || !(*status = mirror_status (volume)).has_answered)
+  node_status_clear (status);
+  if (volume == NULL || !(*status = mirror_status (volume)).exists)
     return false;
   if (strcmp (status->volume_id, id) != 0)
     return fail_with (false, "%s was replaced by another volume.", volume);
@@ -352,7 +353,7 @@ create_snapshots (const struct source *source, struct message_keeps keep,
   AUTO (snapshot_created, result) = {};
   CLEANUP_FREE char *names = NULL;
   bool are_valid = keep.count > 0;
-  struct snapshot_node status;
+  AUTO (node_status, status) = {};
 
   vector_foreach (one, keep)
     if (check_volume (source, one->id, &status))
@@ -397,7 +398,7 @@ static bool
 open_snapshot (struct source *source, const char *id, const char *name,
                struct message_snapshots *taken)
 {
-  struct snapshot_node status;
+  AUTO (node_status, status) = {};
   /* A rollback may have begun just before the snapshot. */
   struct sending *sending = check_volume (source, id, &status)
     ? sending_open (name_of (source, id), name, &status)

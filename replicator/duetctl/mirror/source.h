@@ -106,7 +106,7 @@ struct sending {
 
 /* STATUS is from mirror_status. */
 struct sending *sending_open (const char *volume, const char *snapshot,
-                              const struct snapshot_node *status);
+                              const struct node_status *status);
 /* Frees *AT, unless it is NULL, and removes it from its list. */
 void sending_close (struct sending **at);
 /* Answers "plan".  SINCE is the name of an older snapshot, or NULL. */

@@ -46,14 +46,14 @@ zero_rest (struct transfer *transfer, uint64_t old_size)
 static bool
 open_volume (struct transfer *transfer)
 {
-  struct snapshot_node status = mirror_status (transfer->volume);
+  AUTO (node_status, status) = mirror_status (transfer->volume);
   uint64_t size = status.size_bytes;
   const char *export = transfer->rollback != NULL
     ? files_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
     : "";
 
   transfer->shrinks = size > transfer->size;
-  return status.has_answered &&
+  return status.exists &&
     mirror_enlarge (transfer->volume, size, transfer->size) &&
     ((transfer->nbd = mirror_connect (transfer->volume, export)) != NULL ||
      complain_of_volume (transfer, ENOTCONN)) &&

@@ -232,7 +232,7 @@ send_volumes (struct mirror *mirror, struct line *line)
  * is down does not matter then.
  */
 static bool
-check_idle (const char *name, const struct snapshot_node *node, const char *via)
+check_idle (const char *name, const struct node_status *node, const char *via)
 {
   if (!node->state.is_in_charge && !node->state.is_connected)
     return fail_with (
@@ -242,7 +242,7 @@ check_idle (const char *name, const struct snapshot_node *node, const char *via)
       "%s %s %s",
       name, node->is_exclusive ? "take" : "promote", name,
       node->is_exclusive ? "--fence" : "--force");
-  return snapshot_is_of_return (node->rollback) ||
+  return snapshot_is_of_return (node->snapshots.rollback) ||
     mirror_check_idle (name, via);
 }
 
@@ -255,11 +255,11 @@ describe_found (const struct mirror *mirror, struct entry *entry,
 {
   WATCHDOG (found);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (found);
-  struct snapshot_node node = mirror_status (found);
+  AUTO (node_status, node) = mirror_status (found);
   struct arrival *arrival = &entry->arrival;
   char last[OWN_NAME];
 
-  if (!node.has_answered || !check_idle (found, &node, mirror->catalog->via))
+  if (!node.exists || !check_idle (found, &node, mirror->catalog->via))
     return false;
   uint64_t time = own_newest (mirror, found, last);
 
@@ -268,10 +268,10 @@ describe_found (const struct mirror *mirror, struct entry *entry,
                   conf_find (conf, "file") == NULL ? pools_of_volume (conf)
                                                    : "");
   arrival->old_size = node.size_bytes;
-  arrival->used_bytes = node.used_bytes;
-  arrival->resumes = snapshot_is_of_return (node.rollback);
+  arrival->used_bytes = node.space.used_bytes;
+  arrival->resumes = snapshot_is_of_return (node.snapshots.rollback);
   if (arrival->resumes)
-    entry_set_text (arrival->rollback, node.rollback);
+    entry_set_text (arrival->rollback, node.snapshots.rollback);
   if (strcmp (last, own_return_name (mirror, entry->id, time)) != 0)
     return true;
   *now = MAX (*now, time + 1);
@@ -285,9 +285,9 @@ static bool
 is_empty (const char *name)
 {
   CLEANUP_LOCATION struct location location = location_find (name);
-  struct snapshot_node status = mirror_any_status (name);
+  AUTO (node_status, status) = find_node_status (name);
 
-  return location_is_empty (&location, snapshot_copy_of (&location, &status));
+  return location_is_empty (&location, location_copy_of (&location, &status));
 }
 
 /* Adds an entry for VOLUME, which the mirror has listed.  The pair's volume is
@@ -387,11 +387,11 @@ static bool
 take_over (const char *name, const char *via)
 {
   WATCHDOG (name);
-  struct snapshot_node status = mirror_status (name);
+  AUTO (node_status, status) = mirror_status (name);
   struct node_state node = status.state;
   const char *host = status.name;
 
-  if (!status.has_answered || !check_idle (name, &status, via))
+  if (!status.exists || !check_idle (name, &status, via))
     return false;
   /* After an interrupted creation, the nodes wait for their first client. */
   if (node.state == STATE_BACKUP && node.peer_state == STATE_BACKUP)
