@@ -7,10 +7,10 @@
 
 #include "arbiter/arbiter.h"
 #include "duetctl/cluster/host-change.h"
-#include "base/json-lists.h"
 #include "format/meta.h"
 #include "health/findings-json.h"
 #include "health/world-file.h"
+#include "json-search.h"
 #include "splitmix.h"
 
 /* Defines the function that the linker uses instead of NAME.  The first

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * json-lists.h: searches JSON arrays and objects.  A value that is NULL, or has
+ * json-lists.h: walks JSON arrays and objects.  A value that is NULL, or has
  * another type, counts as empty.
  */
 #ifndef DUET_JSON_LISTS_H
@@ -29,24 +29,5 @@
 #define has_key(object, key)       (json_object_get (object, key) != NULL)
 #define set_number(object, key, value) \
   json_object_set_new (object, key, number_json (value))
-
-static inline bool
-list_has_text (const json_t *list, const char *text)
-{
-  list_foreach (one, list)
-    if (json_is_string (one) && strcmp (json_string_value (one), text) == 0)
-      return true;
-  return false;
-}
-
-/* Finds the object in LIST that has TEXT at KEY.  "" matches nothing. */
-static inline json_t *
-list_find (const json_t *list, const char *key, const char *text)
-{
-  list_foreach (object, list)
-    if (text[0] != '\0' && strcmp (text_at (object, key), text) == 0)
-      return object;
-  return NULL;
-}
 
 #endif /* DUET_JSON_LISTS_H */

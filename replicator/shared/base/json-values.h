@@ -87,13 +87,6 @@ text_at (const json_t *object, const char *key)
   return text != NULL ? text : "";
 }
 
-/* The reverse of id_json.  Returns 0 if the value at KEY is missing. */
-static inline uint64_t
-id_at (const json_t *object, const char *key)
-{
-  return strtoull (text_at (object, key), NULL, 16);
-}
-
 /* False also if OBJECT is NULL or has no KEY. */
 static inline bool
 is_true (const json_t *object, const char *key)
