@@ -212,8 +212,8 @@ queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
     -Iinclude -Ireplicator{,/node,/shared} -Itests "${new_c[@]}" 2>&1)
 # Variables go to and from the functions that tests source, and wait_for.
 [ ${#new_scripts[@]} -eq 0 ] || complain_lines < <(
-  shellcheck -x -f gcc --severity=warning -e SC2034,SC2154 \
-    "${new_scripts[@]}" 2>&1)
+  printf '%s\0' "${new_scripts[@]}" | xargs -0 -n 10 -P "$(nproc)" \
+    shellcheck -x -f gcc --severity=warning -e SC2034,SC2154 2>&1)
 [ ${#new_python[@]} -eq 0 ] || complain_lines < <(
   flake8 --max-line-length=$columns_max "${new_python[@]}" 2>&1)
 # Imported files that are exempt are not checked.  Each pattern has its own

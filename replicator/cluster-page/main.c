@@ -68,8 +68,8 @@ say_metrics (struct http_answer *answer, int stop)
 
   if (m != NULL) {
     world_metrics_write (m, &overview.world, &overview.verdict);
-    list_metrics_of_volumes (m, &overview.sources.volumes);
-    volume_metrics_write (m, &overview.sources.volumes);
+    list_metrics_of_volumes (m, &overview.list);
+    volume_metrics_write (m, &overview.list);
     text = metrics_end (m, &length);
   }
   http_say (answer, metrics_content_type (false), text, length);

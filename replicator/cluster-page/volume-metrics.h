@@ -9,7 +9,7 @@
 #include "health/rows.h"
 #include "http/metrics.h"
 
-/* ROWS are from cluster_view_list.  Asks the proxies of this host. */
+/* ROWS are the list of an overview.  Asks the proxies of this host. */
 void volume_metrics_write (struct metrics *m, const struct volume_rows *rows);
 
 #endif /* DUET_VOLUME_METRICS_H */

@@ -129,7 +129,7 @@ run_at_node (const struct command_line *line)
     return run_at_socket (line);
   if (line->volume == NULL && strcmp (line->command->name, "status") == 0 &&
       !is_given (line, OPTION_WATCH) && volumes_are_several ())
-    return list_volumes (NULL, is_given (line, OPTION_JSON));
+    return run_list (line);
   if (record_retires_this_host ())
     warn_retired ();
   if (line->volume != NULL && !check_own_copy (line))

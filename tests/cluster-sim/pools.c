@@ -30,7 +30,8 @@ pools_name (int pool)
 static bool
 is_known_to_hang (int pool)
 {
-  struct pool_result stored = pool_state_load (pools_name (pool));
+  AUTO (pool_results, probes) = pool_state_load ();
+  struct pool_result stored = pool_state_find (probes, pools_name (pool));
 
   return running == running->host->timer && stored.state == POOL_IS_HUNG &&
     clock_ms () - stored.clock_ms > world.now_ms - running->began_ms;

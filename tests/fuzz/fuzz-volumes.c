@@ -56,7 +56,8 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
     return 0;
   volume.conf = conf_parse ("disk.conf", data, length, volume.error);
 
-  CLEANUP_ROWS struct volume_rows rows = rows_ask (&volumes, -1);
+  CLEANUP_ROWS struct volume_rows rows = rows_ask (&volumes,
+                                                   (struct pool_results){}, -1);
   json_t *list = schema_render (AS (volume_rows, &rows)),
          *entry = json_array_get (list, 0);
 

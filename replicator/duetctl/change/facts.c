@@ -62,7 +62,8 @@ facts_list_copies (struct facts_copies *copies)
 
   if (!volumes_list (&volumes))
     return false;
-  CLEANUP_ROWS struct volume_rows rows = rows_ask (&volumes, -1);
+  AUTO (pool_results, probes) = pool_state_load ();
+  CLEANUP_ROWS struct volume_rows rows = rows_ask (&volumes, probes, -1);
 
   vector_foreach (row, rows) {
     const struct volume *volume = &volumes.list[row - rows.at];
@@ -75,7 +76,8 @@ facts_list_copies (struct facts_copies *copies)
       continue;
     /* The timer surveys this host too, and must not wait for a disk. */
     if (file != NULL &&
-        pool_state_of (pools_of_volume (volume->conf)) != POOL_IS_HUNG &&
+        pool_state_find (probes, pools_of_volume (volume->conf)).state !=
+          POOL_IS_HUNG &&
         metadata_read (volume->conf, file, &meta))
       copy = (struct facts_copy){
         .has_metadata = true,

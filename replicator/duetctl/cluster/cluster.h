@@ -18,7 +18,7 @@
 #include "duetctl/record/cluster-record.h"
 #include "duetctl/volume/volumes.h"
 #include "gateway.h"
-#include "health/view.h"
+#include "health/world-parse.h"
 #include "reported.h"
 #include "request.h"
 
@@ -172,8 +172,8 @@ void report_findings (const struct cluster *cluster,
 void report_failure (const struct findings *findings);
 /* Saves what the list, the page and the mail show of the other hosts. */
 void report_publish (const struct cluster *cluster);
-/* The same with new reports, if this is a cluster.  Prints no error. */
-void report_refresh (void);
+/* Renews the saved VIEW of a cluster with new reports.  Prints no error. */
+void report_refresh (struct saved_view *view);
 /* Returns the record from etcd, or else this host's copy.  In a pair, it does
  * not exist.  Prints no error.
  */
@@ -182,12 +182,12 @@ struct cluster_record report_newest_record (void);
 struct view_hosts report_hosts (const struct cluster *cluster);
 /* Returns the host whose node knows most about the volume KEY, or "". */
 const char *report_best_host (const struct cluster *cluster, const char *key);
-/* Returns the saved state of POOL for each host of PAIR, this one first. */
-struct pool_hosts report_pool (const struct volume_conf *pair,
+/* Returns the saved state of POOL for each host, this one first. */
+struct pool_hosts report_pool (const struct world_sources *sources,
                                const char *pool);
 /* Return or print the saved spares of all hosts. */
-struct reported_spares report_saved_spares (void);
-void report_show_spares (void);
+struct reported_spares report_saved_spares (const struct saved_view *view);
+void report_show_spares (const struct saved_view *view);
 
 /* --------------------------------------------------------------- job-list.c */
 

@@ -72,13 +72,14 @@ add_arrivals (struct report *report, const char *folder)
  * that this host could not delete or rename has lost its name all the same.
  */
 static void
-add_pool (const struct cluster *cluster, struct report *report,
-          const char *pool)
+add_pool (const struct cluster *cluster, struct pool_results probes,
+          struct report *report, const char *pool)
 {
   char folder[POOL_PATH];
-  bool is_down = pool_health_is_down (cluster->pair, pool, NULL);
+  bool is_down = pool_health_was_down (probes, cluster->pair, pool, NULL);
   struct pool_facts state = pool_measure (
-    cluster->pair, pool, cluster_host_name (cluster, cluster->me));
+    cluster->pair, pool, cluster_host_name (cluster, cluster->me),
+    pool_state_find (probes, pool).state);
 
   /* Such a pool has no usable room. */
   if (state.is_mounted &&
@@ -117,8 +118,8 @@ is_recently_in_sync (const struct reported_copy *copy)
 
 /* A command does not wait for the nodes of the volumes that it leaves alone. */
 static bool
-add_copies (const struct cluster *cluster, struct report *report,
-            const struct report *last)
+add_copies (const struct cluster *cluster, struct pool_results probes,
+            struct report *report, const struct report *last)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   char key[ID_TEXT];
@@ -152,7 +153,7 @@ add_copies (const struct cluster *cluster, struct report *report,
       &report->other_data,
       files_text ("%s/%s", pools_of_volume (conf), volumes.list[i].name));
   }
-  CLEANUP_ROWS struct volume_rows rows = rows_ask (&asked, -1);
+  CLEANUP_ROWS struct volume_rows rows = rows_ask (&asked, probes, -1);
 
   for (size_t i = 0; i < rows.count; i++)
     vector_add (&report->copies,
@@ -193,7 +194,8 @@ has_full_system_disk (void)
  * once.
  */
 static void
-add_findings (const struct cluster *cluster, struct report *report)
+add_findings (const struct cluster *cluster, struct pool_results probes,
+              struct report *report)
 {
   AUTO (saved_timer, timer) = {};
   AUTO (saved_monitor, monitor) = {};
@@ -204,7 +206,7 @@ add_findings (const struct cluster *cluster, struct report *report)
   world_file_read (&parts);
   report->has_findings = true;
   findings_add_all (&report->findings, &timer.findings, "");
-  pool_health_add_findings (&report->findings, cluster->pair);
+  pool_health_add_findings (&report->findings, probes, cluster->pair);
   /* The other hosts learn of this one's problems only from its monitor.  A
    * result is missing for two minutes after each boot.
    */
@@ -223,6 +225,7 @@ bool
 report_send (struct cluster *cluster)
 {
   AUTO (strings, pools) = pool_list (cluster->pair);
+  AUTO (pool_results, probes) = pool_state_load ();
   AUTO (report, last) = {};
   AUTO (report, report) = {
     .exists = true,
@@ -238,7 +241,7 @@ report_send (struct cluster *cluster)
 
   /* It is in /run, so the wait for a rebuild begins again after a boot. */
   world_file_load (WORLD_REPORT, AS (report, &last));
-  add_findings (cluster, &report);
+  add_findings (cluster, probes, &report);
   report.guests = hints_describe_guests (cluster, &last);
   if (world_file_load (WORLD_SHUTDOWN,
                        AS (reported_shutdown, &report.shutdown))) {
@@ -247,8 +250,8 @@ report_send (struct cluster *cluster)
   }
   thin_status_renew ();
   vector_foreach (pool, pools)
-    add_pool (cluster, &report, *pool);
-  if (!add_copies (cluster, &report, &last))
+    add_pool (cluster, probes, &report, *pool);
+  if (!add_copies (cluster, probes, &report, &last))
     return false;
   add_spares (cluster, &report);
   return world_store (WORLD_REPORT, AS (report, &report)) &&
@@ -261,10 +264,11 @@ report_findings (const struct cluster *cluster, const struct findings *findings,
 {
   struct report *report = vector_find (cluster->reports, host, cluster->me);
   struct saved_timer saved = { *findings, revision, .exists = true };
+  AUTO (pool_results, probes) = pool_state_load ();
   AUTO (report, fresh) = {};
 
   world_store (WORLD_TIMER, AS (saved_timer, &saved));
-  add_findings (cluster, &fresh);
+  add_findings (cluster, probes, &fresh);
   if (report == NULL)
     return;
   findings_set (&report->findings, &fresh.findings);
@@ -486,12 +490,13 @@ load_view (void)
   return view;
 }
 
-void
-report_publish (const struct cluster *cluster)
+/* Replaces SAVED with the view of CLUSTER, and stores that. */
+static void
+publish (const struct cluster *cluster, struct saved_view *saved)
 {
-  AUTO (saved_view, before) = load_view ();
+  AUTO (saved_view, before) = *saved;
   AUTO (reported_spares, spares) = spares_of_cluster (cluster);
-  AUTO (saved_view, view) = {
+  struct saved_view view = {
     .exists = true,
     .has_volumes = true,
     .findings = list_findings (cluster),
@@ -511,6 +516,15 @@ report_publish (const struct cluster *cluster)
     schema_copy (AS (view_queue, &view.queue), AS (queue_status, &queue));
   }
   world_store (WORLD_CLUSTER, AS (saved_view, &view));
+  *saved = view;
+}
+
+void
+report_publish (const struct cluster *cluster)
+{
+  AUTO (saved_view, view) = load_view ();
+
+  publish (cluster, &view);
 }
 
 void
@@ -525,26 +539,24 @@ report_failure (const struct findings *findings)
  * scheduled run could not reach.
  */
 static bool
-open_quietly (struct cluster *cluster)
+open_quietly (struct cluster *cluster, const struct saved_view *view)
 {
-  AUTO (saved_view, view) = load_view ();
-
   complain_silence (true);
-  bool is_open = view.has_volumes && cluster_open (cluster);
+  bool is_open = view->has_volumes && cluster_open (cluster);
 
   complain_silence (false);
   return is_open;
 }
 
 void
-report_refresh (void)
+report_refresh (struct saved_view *view)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
-  if (!open_quietly (&cluster))
+  if (!open_quietly (&cluster, view))
     return;
   complain_silence (true);
-  report_publish (&cluster);
+  publish (&cluster, view);
   complain_silence (false);
 }
 
@@ -552,23 +564,26 @@ struct cluster_record
 report_newest_record (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  AUTO (saved_view, view) = load_view ();
   struct cluster_record record = {};
 
-  if (!open_quietly (&cluster))
+  if (!open_quietly (&cluster, &view))
     return cluster_record_load ();
   cluster_record_set (&record, &cluster.record);
   return record;
 }
 
 struct pool_hosts
-report_pool (const struct volume_conf *pair, const char *pool)
+report_pool (const struct world_sources *sources, const char *pool)
 {
-  AUTO (saved_view, view) = load_view ();
+  const struct volume_conf *pair = sources->pair;
   int me = conf_this_node (pair, (char[CONF_HOST]){ "" });
   struct pool_hosts hosts = {};
 
   if (me != -1)
-    vector_add (&hosts, pool_measure (pair, pool, pair->nodes[me].name));
+    vector_add (&hosts,
+                pool_measure (pair, pool, pair->nodes[me].name,
+                              pool_state_find (sources->probes, pool).state));
   for (int i = 0; i < pair->node_count; i++) {
     const struct pool_facts *found = &(
       struct pool_facts){ .host = pair->nodes[i].name };
@@ -576,7 +591,7 @@ report_pool (const struct volume_conf *pair, const char *pool)
 
     if (i == me)
       continue;
-    vector_foreach (host, view.hosts)
+    vector_foreach (host, sources->view.hosts)
       if (names_is_host (host->name, pair->nodes[i].name) &&
           vector_find (host->pools, name, pool) != NULL)
         found = vector_find (host->pools, name, pool);
@@ -589,19 +604,18 @@ report_pool (const struct volume_conf *pair, const char *pool)
 }
 
 struct reported_spares
-report_saved_spares (void)
+report_saved_spares (const struct saved_view *view)
 {
-  AUTO (saved_view, view) = load_view ();
   struct reported_spares spares = {};
 
-  schema_read (AS (reported_spares, &spares), view.spares);
+  schema_read (AS (reported_spares, &spares), view->spares);
   return spares;
 }
 
 void
-report_show_spares (void)
+report_show_spares (const struct saved_view *view)
 {
-  AUTO (reported_spares, spares) = report_saved_spares ();
+  AUTO (reported_spares, spares) = report_saved_spares (view);
 
   vector_foreach (spare, spares) {
     CLEANUP_FREE char *place = spares_format (spare);

@@ -2,7 +2,6 @@
 /*
  * health.c: "duetctl health" prints the verdict on the whole pair or cluster.
  */
-#include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/monitor/pair-view.h"
 #include "health/mirrors.h"
@@ -24,8 +23,6 @@ static bool
 check_this_host (struct world_sources *sources, struct volumes *volumes,
                  bool tests_hosts)
 {
-  struct settings settings;
-
   if (!volumes_check_access () || !volumes_list (volumes))
     return false;
   if (is_volume (PAIR_NAME) &&
@@ -35,15 +32,9 @@ check_this_host (struct world_sources *sources, struct volumes *volumes,
     return fail_with (false,
                       "this host has no setup and no volume.  See "
                       "duetctl setup --help.");
-  settings_read (&settings);
   if (tests_hosts)
     all_hosts_test (sources);
-  /* If a host is down, etcd can take many seconds.  The timer has asked it. */
-  if (sources->silent.count == 0)
-    report_refresh ();
-  /* A job that ends while the nodes are asked still explains their answers. */
-  world_parse_load_cluster (sources, NULL);
-  host_check (sources, &settings, volumes, NULL);
+  all_hosts_check (sources, volumes);
   return true;
 }
 
@@ -149,7 +140,8 @@ run_health (const struct command_line *line)
     pair_view_answer (&overview.sources);
     return EXIT_OK;
   }
-  all_hosts_judge (&overview, &volumes);
+  all_hosts_judge (&overview, &volumes,
+                   pair_view_login (overview.sources.pair));
   if (is_given (line, OPTION_JSON))
     terminal_show_json (AS (overview, &overview));
   else

@@ -30,6 +30,7 @@ report_no_etcd (const struct cluster *cluster, const char *why,
                 const struct advice *advice)
 {
   CLEANUP_FINDINGS struct findings findings = { NULL }, unused = { NULL };
+  AUTO (pool_results, probes) = pool_state_load ();
 
   if (cluster->record.exists)
     etcd_check_writes (cluster, &findings);
@@ -37,7 +38,7 @@ report_no_etcd (const struct cluster *cluster, const char *why,
     findings_advise (&findings, FINDING_NO_ETCD, advice, why);
   else
     findings_note (&findings, FINDING_ETCD_SILENT);
-  pool_health_add_findings (&findings, cluster->pair);
+  pool_health_add_findings (&findings, probes, cluster->pair);
   if (cluster->pair != NULL)
     host_change_check_addresses (cluster->pair, &findings);
   report_failure (&findings);

@@ -32,19 +32,21 @@ ask_peer (const char *peer_via, const struct conf_node *peer)
 
 /* Returns the default pool of each host, this one first. */
 static struct pool_hosts
-measure_hosts (const char *peer_via)
+measure_hosts (const struct world_sources *sources, const char *peer_via)
 {
-  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  const struct volume_conf *pair = sources->pair;
   const struct conf_node *peer = volume_other_node (pair);
   int me = pair != NULL ? conf_this_node (pair, (char[CONF_HOST]){ "" }) : -1;
   struct pool_hosts hosts = {};
 
   if (me == -1)
     return hosts;
-  thin_status_renew ();
   if (conf_is_cluster (pair))
-    return report_pool (pair, POOL_DEFAULT);
-  vector_add (&hosts, pool_measure (NULL, POOL_DEFAULT, pair->nodes[me].name));
+    return report_pool (sources, POOL_DEFAULT);
+  vector_add (
+    &hosts,
+    pool_measure (NULL, POOL_DEFAULT, pair->nodes[me].name,
+                  pool_state_find (sources->probes, POOL_DEFAULT).state));
   if (peer != NULL)
     vector_add (&hosts, ask_peer (peer_via, peer));
   return hosts;
@@ -53,7 +55,13 @@ measure_hosts (const char *peer_via)
 int
 list_hosts (const char *peer_via, bool json)
 {
-  AUTO (pool_hosts, hosts) = measure_hosts (peer_via);
+  CLEANUP_SOURCES struct world_sources sources = {
+    .pair = conf_files_read_pair ()
+  };
+
+  thin_status_renew ();
+  world_parse_load (&sources);
+  AUTO (pool_hosts, hosts) = measure_hosts (&sources, peer_via);
   AUTO (table, table) = table_new ("HOST,FREE,TOTAL");
 
   vector_foreach (host, hosts)
@@ -118,7 +126,8 @@ describe (const struct volume_row *row, const struct volume *volume,
                                        spare->bytes, spare->written_s,
                                        spare->waits });
   findings_foreach (one, &row->facts.findings)
-    if (!list_is_in_row (row, one->text))
+    if (row->facts.problem == NULL ||
+        strcmp (row->facts.problem, one->text) != 0)
       vector_add (&listed.warnings, one->text);
   if (list_is_exposed (volume))
     vector_add (&listed.warnings, LIST_EXPOSURE_WARNING);
@@ -126,13 +135,13 @@ describe (const struct volume_row *row, const struct volume *volume,
 }
 
 void
-list_show_json (const struct volume_rows *rows, const struct volumes *volumes,
+list_show_json (const struct overview *overview, const struct volumes *volumes,
                 const char *peer_via)
 {
-  AUTO (reported_spares, spares) = report_saved_spares ();
-  /* pair.conf is optional. */
-  AUTO (pool_hosts, hosts) = is_volume (PAIR_NAME) ? measure_hosts (peer_via)
-                                                   : (struct pool_hosts){};
+  const struct volume_rows *rows = &overview->list;
+  AUTO (reported_spares,
+        spares) = report_saved_spares (&overview->sources.view);
+  AUTO (pool_hosts, hosts) = measure_hosts (&overview->sources, peer_via);
   CLEANUP_VECTOR struct listing listing = {};
 
   for (size_t i = 0; i < rows->count; i++) {

@@ -12,16 +12,15 @@
 #include "duetctl/volume/volumes.h"
 #include "duetctl/status/status.h"
 #include "duetctl/cluster/cluster.h"
-#include "health/cluster-view.h"
 
 /* The column has only the kind of a lesser problem.  Its text follows below. */
 static const char *
-problem_text (const struct volume_row *row)
+problem_text (const struct volume_row *row, const struct problem *worst)
 {
-  if (row->facts.problem != NULL)
-    return row->facts.problem;
-  return row->facts.findings.first != NULL ? row->facts.findings.first->kind
-                                           : "-";
+  if (worst == NULL)
+    return row->facts.findings.first != NULL ? row->facts.findings.first->kind
+                                             : "-";
+  return row->facts.is_healthy ? worst->finding->kind : worst->finding->text;
 }
 
 static void
@@ -32,7 +31,7 @@ add_size (struct strings *cells, bool is_known, uint64_t bytes)
 
 static void
 add_volume (struct table *table, const struct volume_row *row,
-            const char *state)
+            const char *state, const struct problem *worst)
 {
   struct strings *cells = table_new_row (table);
   const struct strings hosts = row->placement.hosts;
@@ -55,81 +54,48 @@ add_volume (struct table *table, const struct volume_row *row,
   else
     table_add (cells, "%s", format_or_dash (row->facts.served_by));
   table_add (cells, "%s", format_holder (row->facts.holder, holder));
-  table_add (cells, "%s", problem_text (row));
+  table_add (cells, "%s", problem_text (row, worst));
 }
 
 /* In a cluster, a node's role says little, and most volumes have none here. */
 static void
 show_volumes (const struct overview *overview)
 {
-  const struct volume_rows *rows = &overview->sources.volumes;
+  const struct volume_rows *rows = &overview->list;
   AUTO (table,
         table) = table_new ("VOLUME,STATE,SIZE,USED,,SERVED BY,HOLDER,PROBLEM");
 
   for (size_t i = 0; i < rows->count; i++)
     add_volume (&table, &rows->at[i],
                 overview->world.is_cluster ? overview->verdict.states[i].name
-                                           : rows->at[i].facts.state_name);
+                                           : rows->at[i].facts.state_name,
+                overview->verdict.states[i].worst);
   table_print (stdout, table, "llrrllll", 0);
 }
 
+/* Does the column PROBLEM have the text of CAUSE? */
 static bool
-has_subject (const struct volume_row *row, const char *subject)
+is_in_table (const struct overview *overview, const struct problem *cause)
 {
-  findings_foreach (one, &row->facts.findings)
-    if (subject[0] != '\0' && strcmp (one->subject, subject) == 0)
-      return true;
-  return strcmp (row->name, subject) == 0;
-}
-
-/* Is FINDING, one of the host's, in the row of the volume that has it? */
-static bool
-is_in_table (const struct volume_rows *rows, const struct finding *finding)
-{
-  rows_foreach (row, rows)
-    if (list_is_in_row (row, finding->text) &&
-        has_subject (row, finding->subject))
-      return true;
+  for (size_t i = 0; i < overview->list.count; i++)
+    if (overview->verdict.states[i].worst == cause)
+      return !overview->list.at[i].facts.is_healthy;
   return false;
 }
 
-/* The other host of a pair is asked only if ASKS_PEER is true. */
-static bool
-judges (const struct volume_conf *pair, bool asks_peer)
-{
-  const char *via = conf_value (pair, "peer-via");
-
-  return conf_is_cluster (pair) ||
-    (asks_peer && via != NULL && strcmp (via, "none") != 0);
-}
-
-static bool
-is_of_this_host (const struct overview *overview, const struct problem *problem)
-{
-  findings_foreach (one, &overview->sources.findings)
-    if (verdict_find_own (&overview->verdict, &overview->world, one) == problem)
-      return true;
-  return false;
-}
-
-/* Prints the findings of this host, and the problems that only the other hosts
- * or the verdict show.  The rows have those of the volumes.
- */
+/* Prints the causes and the notes that "duetctl health" has. */
 static void
-show_warnings (const struct overview *overview)
+show_causes (const struct overview *overview)
 {
-  CLEANUP_FINDINGS struct findings all = all_hosts_list_findings (
-    &overview->sources);
+  for (size_t i = 0; i < overview->verdict.cause_count; i++) {
+    const struct problem *cause = overview->verdict.causes[i];
 
-  verdict_foreach (problem, &overview->verdict)
-    if (problem->excuse == NULL && problem->severity != SEVERITY_UNKNOWN &&
-        !verdict_is_current (problem->finding->kind) &&
-        (strstr (problem->finding->subject, ":/") == NULL ||
-         !is_of_this_host (overview, problem)))
-      findings_add (&all, problem->finding, "");
-  findings_foreach (one, &all)
-    if (!is_in_table (&overview->sources.volumes, one))
-      printf ("warning: %s: %s\n", one->subject, one->text);
+    if (!is_in_table (overview, cause))
+      printf ("%s: %s: %s\n", verdict_severity_name (cause->severity),
+              cause->finding->subject, cause->finding->text);
+  }
+  for (size_t i = 0; i < overview->verdict.note_count; i++)
+    printf ("note: %s\n", overview->verdict.notes[i]);
 }
 
 /* Prints one warning for all volumes that it applies to. */
@@ -145,27 +111,23 @@ show_exposure_warning (const struct volumes *volumes)
     printf (": %s\n", LIST_EXPOSURE_WARNING);
 }
 
+/* Programs poll the JSON, so it waits for no host that may be down. */
 static int
-list_with (const char *peer_via, bool json, bool asks_peer)
+list_volumes (const char *peer_via, bool json)
 {
   CLEANUP_OVERVIEW struct overview overview = overview_begin ();
   struct world_sources *sources = &overview.sources;
-  struct settings settings;
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
 
   if (!volumes_list (&volumes))
     return EXIT_REFUSED;
-  settings_read (&settings);
-  report_refresh ();
   sources->pair = volume_read_conf (PAIR_NAME);
-  world_parse_load_cluster (sources, NULL);
-  host_check (sources, &settings, &volumes, NULL);
-  if (!json && judges (sources->pair, asks_peer))
-    all_hosts_judge (&overview, &volumes);
-  else
-    cluster_view_complete (&sources->volumes, &volumes, &sources->view, NULL);
+  if (!json)
+    all_hosts_test (sources);
+  all_hosts_check (sources, &volumes);
+  all_hosts_judge (&overview, &volumes, json ? NULL : peer_via);
   if (json) {
-    list_show_json (&sources->volumes, &volumes, peer_via);
+    list_show_json (&overview, &volumes, peer_via);
     return EXIT_OK;
   }
   if (volumes.count == 0)
@@ -174,31 +136,24 @@ list_with (const char *peer_via, bool json, bool asks_peer)
     show_volumes (&overview);
   resyncs_show (&sources->volumes);
   mirror_show_ages ();
-  report_show_spares ();
+  report_show_spares (&sources->view);
   maintenance_show ();
-  show_warnings (&overview);
+  show_causes (&overview);
   show_exposure_warning (&volumes);
   return EXIT_OK;
 }
 
 int
-list_volumes (const char *peer_via, bool json)
-{
-  return list_with (peer_via, json, false);
-}
-
-int
 run_list (const struct command_line *line)
 {
-  /* Programs poll the JSON, so it waits for the other host only on request. */
-  const char *peer_via = is_given (line, OPTION_PEER_VIA) ? line->peer_via
-                                                          : NULL;
   bool json = is_given (line, OPTION_JSON);
+  const char *peer_via = !json || is_given (line, OPTION_PEER_VIA)
+    ? line->peer_via
+    : NULL;
 
   /* The survey of another host needs only the copies. */
   if (is_given (line, OPTION_SECOND))
     return list_copies (line);
-  return is_given (line, OPTION_HOSTS)
-    ? list_hosts (line->peer_via, json)
-    : list_with (peer_via, json, line->peer_via != NULL);
+  return is_given (line, OPTION_HOSTS) ? list_hosts (line->peer_via, json)
+                                       : list_volumes (peer_via, json);
 }

@@ -5,11 +5,9 @@
 #ifndef DUET_DUETCTL_LIST_H
 #define DUET_DUETCTL_LIST_H
 
-#include <glib.h>
-
 #include "conf/exposure.h"
 #include "duetctl/commands.h"
-#include "health/rows.h"
+#include "health/overview.h"
 
 #define LIST_EXPOSURE_WARNING                    \
   "the NBD port needs no key, so " EXPOSURE_RISK \
@@ -21,15 +19,8 @@ list_is_exposed (const struct volume *volume)
   return volume->conf != NULL && exposure_of_conf (volume->conf);
 }
 
-/* Does the column PROBLEM of ROW have this TEXT? */
-static inline bool
-list_is_in_row (const struct volume_row *row, const char *text)
-{
-  return g_strcmp0 (row->facts.problem, text) == 0;
-}
-
-/* ROWS are in the order of VOLUMES. */
-void list_show_json (const struct volume_rows *rows,
+/* The list of OVERVIEW is in the order of VOLUMES. */
+void list_show_json (const struct overview *overview,
                      const struct volumes *volumes, const char *peer_via);
 /* These print the hosts' disk space, and the copies for the survey of another
  * host.  They return the exit status.

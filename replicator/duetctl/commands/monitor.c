@@ -48,13 +48,13 @@ static void
 check (const struct run *run, struct volumes *volumes)
 {
   struct world_sources *sources = &run->overview->sources;
-  CLEANUP_FINDINGS struct findings previous = { NULL };
   char error[CONF_ERROR];
 
   sources->pair = volume_read_conf (PAIR_NAME);
-  world_parse_load_cluster (sources, &previous);
+  world_parse_load (sources);
+  sources->is_checked_now = true;
   if (volumes_read (volumes, error)) {
-    host_check (sources, run->settings, volumes, &previous);
+    host_check (sources, run->settings, volumes, &sources->monitor.findings);
     return;
   }
   *volumes = (struct volumes){ .count = 0 };
@@ -66,24 +66,33 @@ check (const struct run *run, struct volumes *volumes)
  * it could only find clocks that differ.
  */
 static bool
-is_verdict_due (const struct run *run, const struct findings *found,
-                const struct findings *before)
+is_verdict_due (const struct run *run, const struct findings *before)
 {
   enum { INTERVAL_MS = 3600 * 1000 };
   const struct world_sources *sources = &run->overview->sources;
   int64_t judged_ms = run->alerts->judged_ms;
 
-  return pair_view_is_outdated (sources->pair) || found->first != NULL ||
+  return pair_view_is_outdated (sources) || sources->findings.first != NULL ||
+    (conf_is_cluster (sources->pair) &&
+     (!sources->view.exists || sources->view.findings.first != NULL)) ||
     before->first != NULL || sources->view.monitor.first != NULL ||
     judged_ms == 0 || run->now_ms - judged_ms >= INTERVAL_MS;
 }
 
 static void
-show_findings (const struct findings *findings)
+show_problems (const struct verdict *verdict)
 {
-  findings_foreach (one, findings)
+  bool is_well = true;
+
+  verdict_foreach (problem, verdict) {
+    const struct finding *one = problem->finding;
+
+    if (problem->excuse != NULL || problem->source == SOURCE_EXPECTED)
+      continue;
     printf ("%s: %s: %s\n", one->kind, one->subject, one->text);
-  if (findings->first == NULL)
+    is_well = false;
+  }
+  if (is_well)
     printf ("This host has no problems.\n");
 }
 
@@ -96,7 +105,7 @@ restore_folders (const struct findings *findings)
 }
 
 /* Leaves out what a job, a maintenance or a failed pool explains.  A host of
- * 0.8 would mail it, and the page of a node would show it.
+ * 0.8 would mail it.
  */
 static struct findings
 list_unexplained (const struct run *run, const struct findings *findings)
@@ -117,15 +126,17 @@ list_unexplained (const struct run *run, const struct findings *findings)
   return kept;
 }
 
-/* FOUND is from all_hosts_list_findings. */
 static void
-publish (const struct run *run, const struct findings *found)
+publish (const struct run *run)
 {
+  const struct overview *overview = run->overview;
   CLEANUP_FINDINGS struct findings own = list_unexplained (
-    run, &run->overview->sources.findings);
-  CLEANUP_FINDINGS struct findings all = list_unexplained (run, found);
+    run, &overview->sources.findings);
+  size_t causes = 0;
 
-  monitor_save_findings (&own, &all, !run->settings->mails);
+  for (size_t i = 0; i < overview->verdict.cause_count; i++)
+    causes += overview->verdict.causes[i]->source != SOURCE_EXPECTED;
+  monitor_save_findings (&own, causes, !run->settings->mails);
 }
 
 static void
@@ -149,17 +160,16 @@ check_host (const struct settings *settings)
   struct run run = { settings, now_ms, &alerts, &overview };
 
   check (&run, &volumes);
-  CLEANUP_FINDINGS struct findings found = all_hosts_list_findings (
-    &overview.sources);
-
-  restore_folders (&found);
-  show_findings (&found);
-  if (is_verdict_due (&run, &found, &before)) {
+  restore_folders (&overview.sources.findings);
+  if (is_verdict_due (&run, &before)) {
     alerts.judged_ms = now_ms;
-    all_hosts_judge (&overview, &volumes);
+    all_hosts_test (&overview.sources);
+    all_hosts_judge (&overview, &volumes,
+                     pair_view_login (overview.sources.pair));
     pair_view_keep_answer (&overview.sources);
   }
-  publish (&run, &found);
+  show_problems (&overview.verdict);
+  publish (&run);
   pair_view_publish (&overview.sources, &volumes);
   update_alerts (&run, &before);
   int status = report (&run);

@@ -34,9 +34,10 @@ find_state (struct pool_rows list, const char *pool, const char *host)
 }
 
 static struct pool_row
-describe (const struct volume_conf *pair, const char *pool,
+describe (const struct world_sources *sources, const char *pool,
           struct pool_rows peer_list)
 {
+  const struct volume_conf *pair = sources->pair;
   const struct conf_node *peer = volume_other_node (pair);
   struct pool_row row = { .name = lists_copy_text (pool),
                           .is_of_cluster = conf_is_cluster (pair) };
@@ -44,30 +45,30 @@ describe (const struct volume_conf *pair, const char *pool,
   int me = conf_this_node (pair, host);
 
   if (row.is_of_cluster) {
-    row.hosts = report_pool (pair, pool);
+    row.hosts = report_pool (sources, pool);
     return row;
   }
-  vector_add (
-    &row.hosts,
-    pool_measure (pair, pool, me != -1 ? pair->nodes[me].name : host));
+  vector_add (&row.hosts,
+              pool_measure (pair, pool, me != -1 ? pair->nodes[me].name : host,
+                            pool_state_find (sources->probes, pool).state));
   if (peer != NULL)
     vector_add (&row.hosts, find_state (peer_list, pool, peer->name));
   return row;
 }
 
 static struct pool_rows
-describe_all (const struct volume_conf *pair, const char *peer_via)
+describe_all (const struct world_sources *sources, const char *peer_via)
 {
-  const struct conf_node *peer = volume_other_node (pair);
+  const struct conf_node *peer = volume_other_node (sources->pair);
   AUTO (pool_rows, peer_list) = {};
-  AUTO (strings, pools) = pool_list (pair);
+  AUTO (strings, pools) = pool_list (sources->pair);
   struct pool_rows list = {};
 
   if (peer != NULL && peer_via != NULL)
     remote_ask (peer_via, peer, WORDS ("pool", "list", "--json"),
                 AS (pool_rows, &peer_list));
   vector_foreach (pool, pools)
-    vector_add (&list, describe (pair, *pool, peer_list));
+    vector_add (&list, describe (sources, *pool, peer_list));
   return list;
 }
 
@@ -104,14 +105,17 @@ show_pools (struct pool_rows list)
 int
 run_pool_list (const struct command_line *line)
 {
-  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  CLEANUP_SOURCES struct world_sources sources = {
+    .pair = conf_files_read_pair ()
+  };
 
-  if (pair == NULL)
+  if (sources.pair == NULL)
     return EXIT_REFUSED;
   thin_status_renew ();
+  world_parse_load (&sources);
   if (line->peer_via != NULL)
-    report_refresh ();
-  AUTO (pool_rows, list) = describe_all (pair, line->peer_via);
+    report_refresh (&sources.view);
+  AUTO (pool_rows, list) = describe_all (&sources, line->peer_via);
 
   if (is_given (line, OPTION_JSON))
     terminal_show_json (AS (pool_rows, &list));

@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/files.h"
-#include "health/cluster-view.h"
+#include "health/overview.h"
 
 struct tally {
   struct strings equal, different, failed;
@@ -97,11 +97,13 @@ int
 run_verify_hosts (const struct command_line *line)
 {
   char error[CONF_ERROR];
-  CLEANUP_ROWS struct volume_rows rows = cluster_view_list (-1, error);
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
   AUTO (tally, tally) = { .began_ms = clock_ms () };
 
-  if (rows.at == NULL)
+  if (!overview_read (&overview, -1, error))
     return fail_with (EXIT_REFUSED, "%s.", error);
+  const struct volume_rows rows = overview.list;
+
   rows_foreach (row, &rows)
     tally.total_bytes += row->facts.used_bytes;
   rows_foreach (row, &rows) {

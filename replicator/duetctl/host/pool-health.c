@@ -52,8 +52,8 @@ static bool
 store (const struct volume_conf *conf, const char *pool,
        const struct pool_probe *probe)
 {
-  AUTO (pool_results, all) = {};
-  struct pool_result before = pool_state_load (pool);
+  AUTO (pool_results, all) = pool_state_load ();
+  struct pool_result before = pool_state_find (all, pool);
   struct pool_result now = { .state = pool_judge (probe),
                              .clock_ms = clock_ms (),
                              .ignores_syncs = probe->ignores_syncs };
@@ -90,10 +90,11 @@ pool_health_awaits_disk (const char *pool)
 }
 
 bool
-pool_health_is_down (const struct volume_conf *conf, const char *pool,
-                     char *why)
+pool_health_was_down (struct pool_results probes,
+                      const struct volume_conf *conf, const char *pool,
+                      char *why)
 {
-  struct pool_result stored = pool_state_load (pool);
+  struct pool_result stored = pool_state_find (probes, pool);
   const char *cause = pool_health_awaits_disk (pool)
     ? "its disk is being replaced"
     : stored.cause;
@@ -105,8 +106,17 @@ pool_health_is_down (const struct volume_conf *conf, const char *pool,
   return true;
 }
 
+bool
+pool_health_is_down (const struct volume_conf *conf, const char *pool,
+                     char *why)
+{
+  AUTO (pool_results, probes) = pool_state_load ();
+
+  return pool_health_was_down (probes, conf, pool, why);
+}
+
 void
-pool_health_add_findings (struct findings *findings,
+pool_health_add_findings (struct findings *findings, struct pool_results probes,
                           const struct volume_conf *conf)
 {
   AUTO (strings, pools) = pool_list (conf);
@@ -117,7 +127,7 @@ pool_health_add_findings (struct findings *findings,
   vector_foreach (one, pools) {
     const char *pool = *one;
     const char *name = conf != NULL && me != -1 ? conf->nodes[me].name : host;
-    struct pool_result stored = pool_state_load (pool);
+    struct pool_result stored = pool_state_find (probes, pool);
 
     if (pool_replacement_has_begun (pool))
       findings_note (findings, FINDING_POOL_HALF_REPLACED, pool, name);

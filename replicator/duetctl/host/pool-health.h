@@ -21,8 +21,13 @@ bool pool_health_awaits_disk (const char *pool);
  */
 bool pool_health_is_down (const struct volume_conf *conf, const char *pool,
                           char *why);
+/* The same with PROBES that the run has read already. */
+bool pool_health_was_down (struct pool_results probes,
+                           const struct volume_conf *conf, const char *pool,
+                           char *why);
 /* Adds one finding for each pool that has failed, or is being replaced. */
 void pool_health_add_findings (struct findings *findings,
+                               struct pool_results probes,
                                const struct volume_conf *conf);
 
 #endif /* DUET_DUETCTL_POOL_HEALTH_H */

@@ -103,10 +103,8 @@ pool_folder_is_writable (const char *folder)
 }
 
 static bool
-has_failed_check (const char *pool)
+has_failed_check (enum pool_state state)
 {
-  enum pool_state state = pool_state_of (pool);
-
   return state == POOL_IS_FAILED || state == POOL_IS_HUNG;
 }
 
@@ -116,7 +114,7 @@ pool_is_writable (const struct volume_conf *conf, const char *pool)
 {
   char folder[POOL_PATH];
 
-  if (has_failed_check (pool))
+  if (has_failed_check (pool_state_of (pool)))
     return false;
   if (access (pools_data_folder (conf, pool, folder), F_OK) == 0)
     return pool_folder_is_writable (folder);
@@ -126,7 +124,7 @@ pool_is_writable (const struct volume_conf *conf, const char *pool)
 
 struct pool_facts
 pool_measure (const struct volume_conf *conf, const char *pool,
-              const char *host)
+              const char *host, enum pool_state state)
 {
   bool mounted = !pools_is_missing (conf, pool, NULL), known;
   char folder[POOL_PATH] = DATA_FOLDER;
@@ -134,7 +132,7 @@ pool_measure (const struct volume_conf *conf, const char *pool,
   struct free_space space;
 
   /* The default folder does not exist before the first volume. */
-  known = mounted && !has_failed_check (pool) &&
+  known = mounted && !has_failed_check (state) &&
     (free_space_of_path (folder, &space) ||
      (is_default && free_space_of_path ("/var/lib", &space)));
   return (struct pool_facts){
@@ -142,7 +140,7 @@ pool_measure (const struct volume_conf *conf, const char *pool,
     .host = lists_copy_text (host),
     .folder = lists_copy_text (folder),
     .state_name = lists_copy_text (
-      pool_state_name (mounted ? pool_state_of (pool) : POOL_IS_MISSING)),
+      pool_state_name (mounted ? state : POOL_IS_MISSING)),
     .is_known = true,
     .is_mounted = mounted,
     .has_free = known,

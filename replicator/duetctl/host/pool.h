@@ -25,9 +25,12 @@ bool pool_folder_is_writable (const char *folder);
  * Also false if its last check has failed or hung.
  */
 bool pool_is_writable (const struct volume_conf *conf, const char *pool);
-/* Returns the state of POOL on this machine, which is called HOST. */
+/* Returns the facts about POOL on this machine, which is called HOST.  STATE is
+ * from its last check.
+ */
 struct pool_facts pool_measure (const struct volume_conf *conf,
-                                const char *pool, const char *host);
+                                const char *pool, const char *host,
+                                enum pool_state state);
 /* Checks that POOL is mounted, and gives the user duet a folder in it.  Returns
  * false after printing an error.
  */

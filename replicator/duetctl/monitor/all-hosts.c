@@ -4,7 +4,7 @@
  */
 #include "all-hosts.h"
 
-#include "duetctl/record/record.h"
+#include "duetctl/cluster/cluster.h"
 #include "health/cluster-view.h"
 #include "pair-view.h"
 
@@ -15,27 +15,33 @@ all_hosts_test (struct world_sources *sources)
     sources->silent = silent_hosts_find (sources->pair);
 }
 
+/* A job that ends while the nodes are asked still explains their answers, so
+ * the view comes first.
+ */
 void
-all_hosts_judge (struct overview *overview, const struct volumes *volumes)
+all_hosts_check (struct world_sources *sources, const struct volumes *volumes)
+{
+  struct settings settings;
+
+  settings_read (&settings);
+  world_parse_load (sources);
+  /* If a host is down, etcd can take many seconds.  The timer has asked it. */
+  if (sources->silent.count == 0)
+    report_refresh (&sources->view);
+  host_check (sources, &settings, volumes, NULL);
+}
+
+void
+all_hosts_judge (struct overview *overview, const struct volumes *volumes,
+                 const char *via)
 {
   struct world_sources *sources = &overview->sources;
 
-  all_hosts_test (sources);
   cluster_view_complete (&sources->volumes, volumes, &sources->view,
                          &sources->silent);
   if (!conf_is_cluster (sources->pair))
-    pair_view_ask (sources);
+    pair_view_ask (sources, via);
   overview_judge (overview);
-  monitor_save_absences (&overview->world);
-}
-
-struct findings
-all_hosts_list_findings (const struct world_sources *sources)
-{
-  struct findings findings = { NULL };
-
-  findings_add_all (&findings, &sources->findings, "");
-  if (conf_is_cluster (sources->pair) && !record_retires_this_host ())
-    cluster_view_add_findings (&findings, &sources->view);
-  return findings;
+  if (sources->silent.is_tested)
+    monitor_save_absences (&overview->world);
 }

@@ -12,9 +12,15 @@
 
 /* Tests which hosts of pair.conf answer, unless that is known. */
 void all_hosts_test (struct world_sources *sources);
-/* Adds what the other hosts know to what host_check has found, and judges. */
-void all_hosts_judge (struct overview *overview, const struct volumes *volumes);
-/* Returns new findings: those of this host, and those about the cluster. */
-struct findings all_hosts_list_findings (const struct world_sources *sources);
+/* For a command: reads the world's file, renews the reports, and checks this
+ * host.  The SOURCES have their pair.
+ */
+void all_hosts_check (struct world_sources *sources,
+                      const struct volumes *volumes);
+/* Adds what the other hosts know to what host_check has found, and judges.  VIA
+ * is the login at the other host of a pair; NULL: it is not asked.
+ */
+void all_hosts_judge (struct overview *overview, const struct volumes *volumes,
+                      const char *via);
 
 #endif /* DUET_DUETCTL_ALL_HOSTS_H */

@@ -29,6 +29,7 @@ struct search {
   const struct settings *settings;
   const struct findings *previous; /* of the previous run, or NULL */
   struct findings *findings;
+  struct pool_results probes;
   /* The volumes on which a command ran before their nodes were asked. */
   struct strings was_locked;
 };
@@ -154,7 +155,7 @@ check_mounted (struct search *search, const struct volume_conf *conf,
   char folder[POOL_PATH], why[POOL_WHY];
 
   if (!pools_is_missing (conf, pool, why))
-    return !pool_health_is_down (conf, pool, NULL);
+    return !pool_health_was_down (search->probes, conf, pool, NULL);
   findings_note (search->findings, FINDING_POOL_MISSING,
                  pools_data_folder (conf, pool, folder), why);
   return false;
@@ -366,10 +367,11 @@ host_check (struct world_sources *sources, const struct settings *settings,
   for (size_t i = 0; i < volumes->count; i++)
     if (task_is_locked (volumes->list[i].name))
       vector_add (&locked, volumes->list[i].name);
-  struct search search = { settings, previous, &sources->findings, locked };
+  struct search search = { settings, previous, &sources->findings,
+                           sources->probes, locked };
 
   sources->is_checked_now = true;
-  sources->volumes = rows_ask (volumes, -1);
+  sources->volumes = rows_ask (volumes, sources->probes, -1);
   proxy_stalls_add (&sources->volumes);
   thin_status_renew ();
   if (settings->error[0] != '\0')
@@ -385,7 +387,7 @@ host_check (struct world_sources *sources, const struct settings *settings,
   if (getenv ("DUET_CONF_DIR") == NULL) {
     check_units (&search);
     check_mounted (&search, NULL, POOL_DEFAULT);
-    pool_health_add_findings (search.findings, sources->pair);
+    pool_health_add_findings (search.findings, sources->probes, sources->pair);
   }
   node_findings_add_mirrors (search.findings, mirrors);
 }

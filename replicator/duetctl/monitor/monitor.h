@@ -60,9 +60,9 @@ void open_logins_add (struct findings *findings);
 
 /* Notes in the world's file which hosts of WORLD are down. */
 void monitor_save_absences (const struct world *world);
-/* Saves what struct world_monitor describes. */
-void monitor_save_findings (const struct findings *own,
-                            const struct findings *all, bool is_silent);
+/* Saves what struct saved_monitor describes. */
+void monitor_save_findings (const struct findings *own, size_t causes,
+                            bool is_silent);
 
 /* Send a mail, and log the result.  Return true if sendmail has accepted it. */
 bool mail_send_alerts (const struct settings *settings,

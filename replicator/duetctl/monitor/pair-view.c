@@ -22,7 +22,9 @@ describe_this_host (const struct world_sources *sources, struct pool_map *pools)
   AUTO (strings, names) = pool_list (sources->pair);
 
   vector_foreach (name, names)
-    vector_add (pools, pool_measure (sources->pair, *name, ""));
+    vector_add (pools,
+                pool_measure (sources->pair, *name, "",
+                              pool_state_find (sources->probes, *name).state));
   return (struct pair_answer){ .exists = true,
                                .has_time = true,
                                .time_s = (uint64_t) time (NULL),
@@ -41,12 +43,12 @@ pair_view_answer (const struct world_sources *sources)
   terminal_show_json (AS (pair_answer, &answer));
 }
 
-static bool
-has_login (const struct volume_conf *pair)
+const char *
+pair_view_login (const struct volume_conf *pair)
 {
   const char *via = conf_value (pair, "peer-via");
 
-  return via != NULL && strcmp (via, "none") != 0;
+  return via != NULL && strcmp (via, "none") != 0 ? via : NULL;
 }
 
 /* Adds the ANSWER of HOST to VIEW, as if it were a report in a cluster. */
@@ -71,10 +73,12 @@ add_host (struct saved_view *view, const char *host,
     cluster_view_add_node (view, row->name, host, &row->facts, 0);
 }
 
-/* OWN and OTHER are the answers of the two hosts. */
+/* OWN and OTHER are the answers of the two hosts.  The second one may have been
+ * DUE in vain.
+ */
 static struct saved_view
 build_view (const struct volume_conf *pair, const struct pair_answer *own,
-            const struct pair_answer *other, const struct silent_hosts *silent)
+            const struct pair_answer *other, bool is_due)
 {
   const struct conf_node *peer = volume_other_node (pair);
   AUTO (maintenance, maintenance) = maintenance_load ();
@@ -86,8 +90,7 @@ build_view (const struct volume_conf *pair, const struct pair_answer *own,
   if (peer == NULL)
     return view;
   findings_add_all_of_host (&view.monitor, &other->findings, peer->name);
-  if (!other->exists && has_login (pair) &&
-      !silent_hosts_have (silent, peer->name))
+  if (!other->exists && is_due)
     findings_note (&view.findings, FINDING_PEER_NOT_ASKED, peer->name);
   return view;
 }
@@ -110,26 +113,27 @@ add_servers (struct volume_rows *rows, const char *peer,
 }
 
 void
-pair_view_ask (struct world_sources *sources)
+pair_view_ask (struct world_sources *sources, const char *via)
 {
-  const struct silent_hosts *silent = &sources->silent;
   const struct volume_conf *pair = sources->pair;
   const struct conf_node *peer = volume_other_node (pair);
   AUTO (pool_map, pools) = {};
   struct pair_answer own = {};
+  bool asks = peer != NULL && via != NULL &&
+    !silent_hosts_have (&sources->silent, peer->name);
 
-  if (peer != NULL && has_login (pair) &&
-      !silent_hosts_have (silent, peer->name)) {
+  pair_answer_clear (&sources->answer);
+  if (asks) {
     complain_silence (true);
-    remote_ask_quietly (conf_value (pair, "peer-via"), peer,
-                        WORDS ("health", "--second"),
+    remote_ask_quietly (via, peer, WORDS ("health", "--second"),
                         AS (pair_answer, &sources->answer));
     complain_silence (false);
     add_servers (&sources->volumes, peer->name, &sources->answer);
   }
   if (pair != NULL)
     own = describe_this_host (sources, &pools);
-  sources->view = build_view (pair, &own, &sources->answer, silent);
+  saved_view_clear (&sources->view);
+  sources->view = build_view (pair, &own, &sources->answer, asks);
 }
 
 /* ------------------------------------------------------------- for the page */
@@ -138,7 +142,8 @@ static bool
 has_page (const struct volume_conf *pair)
 {
   return pair != NULL && !conf_is_cluster (pair) &&
-    overview_page (pair).address[0] != '\0';
+    (overview_page (pair).address[0] != '\0' ||
+     conf_value (pair, "http") != NULL);
 }
 
 void
@@ -146,19 +151,6 @@ pair_view_keep_answer (const struct world_sources *sources)
 {
   if (has_page (sources->pair))
     world_store (WORLD_ANSWER, AS (pair_answer, &sources->answer));
-}
-
-/* The other host's clock has gone on since its answer came. */
-static struct pair_answer
-load_answer (void)
-{
-  struct pair_answer answer = {};
-  struct world_parts parts = { .at[WORLD_ANSWER] = AS (pair_answer, &answer) };
-
-  world_file_read (&parts);
-  if (answer.exists)
-    answer.time_s += parts.age_ms[WORLD_ANSWER] / 1000;
-  return answer;
 }
 
 void
@@ -169,14 +161,11 @@ pair_view_note_news (void)
 }
 
 bool
-pair_view_is_outdated (const struct volume_conf *pair)
+pair_view_is_outdated (const struct world_sources *sources)
 {
-  if (!has_page (pair) || !has_login (pair))
-    return false;
-  AUTO (pair_answer, answer) = load_answer ();
-
-  return unlink (NEWS_FILE) == 0 || !answer.exists ||
-    answer.findings.first != NULL;
+  return has_page (sources->pair) && pair_view_login (sources->pair) != NULL &&
+    (unlink (NEWS_FILE) == 0 || !sources->answer.exists ||
+     sources->answer.findings.first != NULL);
 }
 
 void
@@ -189,14 +178,13 @@ pair_view_publish (const struct world_sources *sources,
     return;
   AUTO (pool_map, pools) = {};
   struct pair_answer own = describe_this_host (sources, &pools);
-  AUTO (pair_answer, other) = load_answer ();
-  struct silent_hosts silent = silent_hosts_find (
-    !other.exists && has_login (pair) ? pair : NULL);
+  bool is_due = !sources->answer.exists && pair_view_login (pair) != NULL &&
+    silent_hosts_find (pair).count == 0;
   AUTO (guest_load, load) = guest_load_measure (pair, volumes,
                                                 &sources->volumes);
 
   own.load = load;
-  AUTO (saved_view, view) = build_view (pair, &own, &other, &silent);
+  AUTO (saved_view, view) = build_view (pair, &own, &sources->answer, is_due);
 
   world_store (WORLD_PAIR, AS (saved_view, &view));
 }

@@ -113,10 +113,10 @@ monitor_save_absences (const struct world *world)
 }
 
 void
-monitor_save_findings (const struct findings *own, const struct findings *all,
+monitor_save_findings (const struct findings *own, size_t causes,
                        bool is_silent)
 {
-  const struct saved_monitor result = { true, *own, *all, is_silent };
+  const struct saved_monitor result = { true, *own, causes, is_silent };
 
   world_store (WORLD_MONITOR, AS (saved_monitor, &result));
 }

@@ -60,10 +60,6 @@ int rename_volume (const struct volume_request *request);
  * status, or PEER_LOST.
  */
 int rename_undo (const char *name, bool on_peer);
-/* Prints the volumes.  The other host is queried only if PEER_VIA is not NULL.
- * Returns the exit status.
- */
-int list_volumes (const char *peer_via, bool json);
 
 /* Runs the pool command WORDS on the other host, unless PEER_VIA is NULL.  Then
  * stores TEXT as pair.conf of this host.  Returns false after printing an

@@ -19,10 +19,8 @@
 #include "control/status.h"
 #include "version.h"
 #include "base/schema-json.h"
-#include "health/cluster-view.h"
 #include "health/list-metrics.h"
-#include "health/world-file.h"
-#include "conf/volumes.h"
+#include "health/overview.h"
 #include "base/json-lists.h"
 #include "base/json-values.h"
 
@@ -220,30 +218,20 @@ put_mirror_values (struct metrics *m, const json_t *mirrors, const char *key,
   }
 }
 
-/* Returns a new list, or NULL if the monitor has not run lately. */
-static json_t *
-load_host_problems (void)
-{
-  AUTO (saved_monitor, monitor) = {};
-
-  world_file_load (WORLD_MONITOR, AS (saved_monitor, &monitor));
-  return monitor.exists ? schema_render (AS (findings, &monitor.problems))
-                        : NULL;
-}
-
 static void
 put_problems (struct metrics *m, const struct engine_status *status)
 {
-  json_auto_t *of_host = load_host_problems ();
+  AUTO (saved_monitor, monitor) = {};
   json_t *json = status_json (status);
   const json_t *mirrors = json_object_get (json, "mirrors");
 
   metrics_gauge (m, "duet_problems", "Problems that duetctl status lists.",
                  json_array_size (json_object_get (json, "problems")));
-  if (of_host != NULL)
+  world_file_load (WORLD_MONITOR, AS (saved_monitor, &monitor));
+  if (monitor.exists)
     metrics_gauge (m, "duet_host_problems",
                    "Problems of this host at the last duetctl monitor.",
-                   json_array_size (of_host));
+                   monitor.causes);
   put_mirror_values (m, mirrors, "age_s", "duet_mirror_age_seconds",
                      "Age of the newest state at the mirror.");
   put_mirror_values (m, mirrors, "late", "duet_mirror_late",
@@ -385,16 +373,34 @@ say_command (struct node_http *node, json_t *request,
   json_decref (request);
 }
 
-/* This runs in its own thread, because other nodes may be slow. */
+/* These run in their own threads, because other nodes may be slow. */
+static void
+say_judged (struct http_answer *answer, int stop, struct overview *overview,
+            struct schema_ref part)
+{
+  char error[CONF_ERROR] = "out of memory";
+
+  http_json (answer,
+             overview_read (overview, stop, error)
+               ? schema_render (part)
+               : json_pack ("{s:s}", "error", error));
+}
+
 static void
 say_volumes (struct http_answer *answer, int stop)
 {
-  char error[CONF_ERROR] = "out of memory";
-  CLEANUP_ROWS struct volume_rows rows = cluster_view_list (stop, error);
-  json_t *list = rows.at != NULL ? schema_render (AS (volume_rows, &rows))
-                                 : NULL;
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
 
-  http_json (answer, list != NULL ? list : json_pack ("{s:s}", "error", error));
+  say_judged (answer, stop, &overview, AS (volume_rows, &overview.list));
+}
+
+static void
+say_causes (struct http_answer *answer, int stop)
+{
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
+
+  say_judged (answer, stop, &overview,
+              (struct schema_ref){ &overview_causes_schema, &overview });
 }
 
 /* These metrics have their own path, so that not every node repeats them. */
@@ -402,16 +408,17 @@ static void
 say_volume_metrics (struct http_answer *answer, int stop)
 {
   char error[CONF_ERROR] = "out of memory", *text = NULL;
-  CLEANUP_ROWS struct volume_rows rows = cluster_view_list (stop, error);
-  struct metrics *m = rows.at != NULL ? metrics_new (false) : NULL;
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
   size_t length = 0;
 
-  if (rows.at == NULL) {
+  if (!overview_read (&overview, stop, error)) {
     http_line (answer, 503, "%s", error);
     return;
   }
+  struct metrics *m = metrics_new (false);
+
   if (m != NULL) {
-    list_metrics_of_volumes (m, &rows);
+    list_metrics_of_volumes (m, &overview.list);
     text = metrics_end (m, &length);
   }
   http_say (answer, metrics_content_type (false), text, length);
@@ -460,7 +467,7 @@ on_request (void *opaque, const struct http_request *request,
   else if (strcmp (path, "/volumes/metrics") == 0)
     answer->later = say_volume_metrics;
   else if (strcmp (path, "/host.json") == 0)
-    http_json (answer, json_pack ("{s:o?}", "problems", load_host_problems ()));
+    answer->later = say_causes;
   else if (strcmp (path, "/history.json") == 0)
     http_json (answer, history_json (node->history, request->after));
 }

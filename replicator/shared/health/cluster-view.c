@@ -8,7 +8,6 @@
 
 #include "base/clock.h"
 #include "base/host-names.h"
-#include "world-file.h"
 
 /* ----------------------------------------------------------------- building */
 
@@ -106,29 +105,4 @@ cluster_view_complete (struct volume_rows *rows, const struct volumes *volumes,
                      has_age ? &age_s : NULL);
   }
   rows_test_nodes (rows, volumes, silent);
-}
-
-struct volume_rows
-cluster_view_list (int stop, char error[CONF_ERROR])
-{
-  struct volumes volumes;
-
-  if (!volumes_read (&volumes, error))
-    return (struct volume_rows){};
-  struct volume_rows rows = rows_ask (&volumes, stop);
-  AUTO (saved_view, view) = {};
-
-  world_file_load (WORLD_CLUSTER, AS (saved_view, &view));
-  cluster_view_complete (&rows, &volumes, &view, NULL);
-  volumes_free (&volumes);
-  return rows;
-}
-
-void
-cluster_view_add_findings (struct findings *findings,
-                           const struct saved_view *view)
-{
-  if (!view->exists)
-    findings_note (findings, FINDING_NO_VIEW);
-  findings_add_all (findings, &view->findings, "");
 }

@@ -14,13 +14,6 @@ void cluster_view_complete (struct volume_rows *rows,
                             const struct volumes *volumes,
                             const struct saved_view *view,
                             const struct silent_hosts *silent);
-/* Returns such complete rows of all volumes.  If these are unknown, ERROR has a
- * message.  STOP is for rows_ask.
- */
-struct volume_rows cluster_view_list (int stop, char error[CONF_ERROR]);
-/* Adds the findings about the cluster.  A missing VIEW is one too. */
-void cluster_view_add_findings (struct findings *findings,
-                                const struct saved_view *view);
 
 /* These copy their arguments into VIEW.  BYTES includes the snapshots. */
 void cluster_view_add_node (struct saved_view *view, const char *volume,

@@ -9,7 +9,7 @@
 #include "http/metrics.h"
 #include "rows.h"
 
-/* ROWS are from cluster_view_list. */
+/* ROWS are the list of an overview. */
 void list_metrics_of_volumes (struct metrics *m,
                               const struct volume_rows *rows);
 

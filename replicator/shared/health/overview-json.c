@@ -178,13 +178,13 @@ render_whole (const void *at)
     json_array_append_new (hosts, describe_host (overview, i));
   json_object_update_new (
     json,
-    json_pack (
-      "{s:o, s:b, s:o, s:o, s:o, s:o?, s:o?}", "host",
-      text_json (overview->world.here), "cluster", overview->world.is_cluster,
-      "problems", list_problems (&overview->verdict), "states",
-      list_states (overview), "hosts", hosts, "etcd",
-      schema_render (AS (saved_etcd, &overview->sources.etcd)), "volumes",
-      schema_render (AS (volume_rows, &overview->sources.volumes))));
+    json_pack ("{s:o, s:b, s:o, s:o, s:o, s:o?, s:o?}", "host",
+               text_json (overview->world.here), "cluster",
+               overview->world.is_cluster, "problems",
+               list_problems (&overview->verdict), "states",
+               list_states (overview), "hosts", hosts, "etcd",
+               schema_render (AS (saved_etcd, &overview->sources.etcd)),
+               "volumes", schema_render (AS (volume_rows, &overview->list))));
   return json;
 }
 
@@ -208,6 +208,20 @@ render_summary (const void *at)
   return json;
 }
 
+static json_t *
+render_causes (const void *at)
+{
+  const struct overview *overview = at;
+
+  return json_pack (
+    "{s:o?}", "problems",
+    overview->sources.monitor.exists ? list_causes (&overview->verdict) : NULL);
+}
+
+const struct schema overview_causes_schema = {
+  .kind = SCHEMA_CUSTOM,
+  .codec = &(const struct schema_codec){ .render = render_causes },
+};
 const struct schema overview_schema = {
   .kind = SCHEMA_CUSTOM,
   .codec = &(const struct schema_codec){ .render = render_summary },

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "cluster-view.h"
@@ -14,6 +15,38 @@ struct overview
 overview_begin (void)
 {
   return (struct overview){ .sources.began_ms = clock_ms () };
+}
+
+/* A node that the administrator has stopped is only named by its "problem". */
+static void
+list_problem (struct volume_row *row, const struct problem *problem)
+{
+  if (problem == NULL || problem->excuse != NULL ||
+      problem->source == SOURCE_EXPECTED)
+    return;
+  struct finding finding = *problem->finding;
+
+  if (strcmp (finding.subject, row->name) == 0)
+    finding.subject = "";
+  findings_add (&row->facts.findings, &finding, "");
+}
+
+/* The result borrows all but its findings from SOURCE. */
+static struct volume_row
+judge_row (const struct volume_row *source, const struct verdict *verdict)
+{
+  struct volume_row row = *source;
+
+  row.facts.findings = (struct findings){ NULL };
+  findings_foreach (one, &source->facts.findings)
+    list_problem (
+      &row,
+      verdict_find (verdict, one->kind,
+                    one->subject[0] != '\0' ? one->subject : row.name));
+  verdict_foreach (problem, verdict)
+    if (strcmp (problem->finding->subject, row.name) == 0)
+      list_problem (&row, problem);
+  return row;
 }
 
 /* A command gives notice before it stops a node.  So the notices that are read
@@ -31,11 +64,16 @@ overview_judge (struct overview *overview)
   world_parse_load_notices (sources);
   world_parse (&overview->world, sources);
   overview->verdict = verdict_of (&overview->world);
+  rows_foreach (row, &sources->volumes)
+    vector_add (&overview->list, judge_row (row, &overview->verdict));
 }
 
 void
 overview_free (struct overview *overview)
 {
+  rows_foreach (row, &overview->list)
+    findings_free (&row->facts.findings);
+  vector_free (&overview->list);
   verdict_free (&overview->verdict);
   world_parse_free (&overview->world);
   world_parse_free_sources (&overview->sources);
@@ -54,18 +92,29 @@ overview_read_pair (char error[CONF_ERROR])
   return pair;
 }
 
+/* Volumes that were set up by hand need no pair.conf. */
+static bool
+has_pair (void)
+{
+  char *path = conf_path (PAIR_NAME);
+  bool exists = path == NULL || access (path, F_OK) == 0;
+
+  free (path);
+  return exists;
+}
+
 bool
 overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
 {
   struct world_sources *sources = &overview->sources;
   struct volumes volumes;
 
-  if ((sources->pair = overview_read_pair (error)) == NULL ||
+  if ((has_pair () && (sources->pair = overview_read_pair (error)) == NULL) ||
       !volumes_read (&volumes, error))
     return false;
+  world_parse_load (sources);
   sources->silent = silent_hosts_find (sources->pair);
-  sources->volumes = rows_ask (&volumes, stop);
-  world_parse_load_saved (sources);
+  sources->volumes = rows_ask (&volumes, sources->probes, stop);
   cluster_view_complete (&sources->volumes, &volumes, &sources->view,
                          &sources->silent);
   volumes_free (&volumes);

@@ -34,11 +34,13 @@
 #include "world-file.h"
 #include "world-parse.h"
 
-/* It owns all three. */
+/* It owns all of these. */
 struct overview {
   struct world_sources sources;
   struct world world;
   struct verdict verdict;
+  /* The rows of the sources, with the verdict's problems as their findings. */
+  struct volume_rows list;
 };
 
 #define CLEANUP_OVERVIEW __attribute__ ((cleanup (overview_free)))
@@ -51,8 +53,8 @@ struct overview_page {
 
 /* Returns an overview without sources.  Call this before anything is asked. */
 struct overview overview_begin (void);
-/* Adds the absences and the notices to the sources, and makes the world and the
- * verdict.
+/* Adds the absences and the notices to the sources, and makes the world, the
+ * verdict and the list.
  */
 void overview_judge (struct overview *overview);
 /* For programs without root: asks the nodes, tests the hosts, takes the rest
@@ -64,9 +66,10 @@ bool overview_read (struct overview *overview, int stop,
 void overview_free (struct overview *overview);
 
 /* These only render a struct overview: the summary that "duetctl health --json"
- * prints, and the whole for the page.
+ * prints, the whole for the page, and the causes for the page of a node.
  */
-extern const struct schema overview_schema, overview_whole_schema;
+extern const struct schema overview_schema, overview_whole_schema,
+  overview_causes_schema;
 
 /* Returns NULL with a message in ERROR if pair.conf cannot be read. */
 struct volume_conf *overview_read_pair (char error[CONF_ERROR]);

@@ -48,12 +48,18 @@ pool_state_parse (const char *name)
   return POOL_IS_UNKNOWN;
 }
 
-struct pool_result
-pool_state_load (const char *pool)
+struct pool_results
+pool_state_load (void)
 {
-  AUTO (pool_results, all) = {};
+  struct pool_results all = {};
 
   world_file_load (WORLD_PROBES, AS (pool_results, &all));
+  return all;
+}
+
+struct pool_result
+pool_state_find (struct pool_results all, const char *pool)
+{
   vector_foreach (result, all)
     if (strcmp (result->pool, pool) == 0 &&
         clock_ms () - result->clock_ms <= AGE_MS)
@@ -64,5 +70,7 @@ pool_state_load (const char *pool)
 enum pool_state
 pool_state_of (const char *pool)
 {
-  return pool_state_load (pool).state;
+  AUTO (pool_results, all) = pool_state_load ();
+
+  return pool_state_find (all, pool).state;
 }

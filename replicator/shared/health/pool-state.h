@@ -39,8 +39,11 @@ SCHEMA_DECLARE (pool_results);
 /* Returns a word such as "working", which appears in JSON and in metrics. */
 const char *pool_state_name (enum pool_state state);
 enum pool_state pool_state_parse (const char *name);
-/* Returns the stored result, or zeros if it is missing or outdated. */
-struct pool_result pool_state_load (const char *pool);
+/* Returns the stored results. */
+struct pool_results pool_state_load (void);
+/* Returns that of POOL, or zeros if it is missing or outdated. */
+struct pool_result pool_state_find (struct pool_results all, const char *pool);
+/* Reads the state afresh, for a step that is about to touch the disk. */
 enum pool_state pool_state_of (const char *pool);
 
 #endif /* DUET_POOL_STATE_H */

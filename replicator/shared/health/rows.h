@@ -49,9 +49,11 @@ SCHEMA_DECLARE (volume_rows);
 
 /* Returns a new row for each of the VOLUMES, in their order.  All nodes are
  * asked in parallel, and one that does not answer in time is a problem.  The
- * wait ends early if the file descriptor STOP becomes readable; -1: none.
+ * wait ends early if the file descriptor STOP becomes readable; -1: none.  No
+ * disk is touched that hangs, according to the PROBES.
  */
-struct volume_rows rows_ask (const struct volumes *volumes, int stop);
+struct volume_rows rows_ask (const struct volumes *volumes,
+                             struct pool_results probes, int stop);
 /* Makes ROW unhealthy, and adds FINDINGS. */
 void rows_add_problem (struct volume_row *row, const struct findings *findings);
 /* Fills in a ROW that has no node here.  In another row of a cluster, names the

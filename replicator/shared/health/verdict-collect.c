@@ -234,20 +234,16 @@ check_service (struct verdict *verdict, const struct world *world,
 
 /* ----------------------------------------------------------------- monitors */
 
-bool
-verdict_is_current (const char *kind)
-{
-  return IS_AMONG (kind, KINDS_OF_LACK, PROBLEM_ETCD, PROBLEM_DIVERGED);
-}
-
-/* The result of a monitor can be a minute old.  The reports of a cluster have
- * newer facts about the pools, unless FINDING IS_FRESH.
+/* The result of a monitor can be a minute old.  The volumes and the hosts show
+ * some kinds at once.  The reports of a cluster have newer facts about the
+ * pools, unless FINDING IS_FRESH.
  */
 static bool
 has_newer_source (const struct world *world, const struct finding *finding,
                   bool is_fresh)
 {
-  return verdict_is_current (finding->kind) ||
+  return IS_AMONG (finding->kind, KINDS_OF_LACK, PROBLEM_ETCD,
+                   PROBLEM_DIVERGED) ||
     (world->is_cluster && !is_fresh &&
      strcmp (finding->kind, PROBLEM_POOL) == 0);
 }

@@ -121,11 +121,11 @@ find_state (const struct verdict *verdict, const char *name)
   const struct problem *worst = find_worst (verdict, name);
 
   if (worst != NULL)
-    return (struct verdict_state){ name_state (worst), worst->severity };
+    return (struct verdict_state){ name_state (worst), worst->severity, worst };
   verdict_foreach (problem, verdict)
     if (is_about (problem, name))
-      return (struct verdict_state){ problem->excuse, SEVERITY_OK };
-  return (struct verdict_state){ "healthy", SEVERITY_OK };
+      return (struct verdict_state){ .name = problem->excuse };
+  return (struct verdict_state){ .name = "healthy" };
 }
 
 /* ---------------------------------------------------------------- the whole */

@@ -46,6 +46,7 @@ struct verdict_state {
   /* "healthy", an excuse, or the kind of the volume's worst problem. */
   const char *name;
   enum severity severity;
+  const struct problem *worst; /* NULL: it has none */
 };
 
 /* One pool on all hosts. */
@@ -92,9 +93,5 @@ const struct problem *verdict_find (const struct verdict *verdict,
 const struct problem *verdict_find_own (const struct verdict *verdict,
                                         const struct world *world,
                                         const struct finding *finding);
-/* Does a volume or a host show findings of KIND at once?  The verdict then
- * ignores what a monitor has found.
- */
-bool verdict_is_current (const char *kind);
 
 #endif /* DUET_VERDICT_H */

@@ -88,7 +88,7 @@ SCHEMA_STRUCT (saved_timer, OBJECT, FIELD_EXISTS (exists),
 #define SELF saved_monitor
 SCHEMA_STRUCT (saved_monitor, OBJECT, FIELD_EXISTS (exists),
                FIELD_OF (findings, findings, "findings", ALWAYS),
-               FIELD_OF (findings, problems, "problems", ALWAYS),
+               FIELD (causes, "causes", ALWAYS),
                FIELD (is_silent, "is_silent", ALWAYS));
 #undef SELF
 

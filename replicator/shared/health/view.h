@@ -85,7 +85,7 @@ struct saved_timer {
 struct saved_monitor {
   bool exists;
   struct findings findings; /* of this host */
-  struct findings problems; /* the same, and those about the cluster */
+  uint64_t causes;          /* of its verdict, as in the mail */
   bool is_silent;           /* this host sends no mails */
 };
 

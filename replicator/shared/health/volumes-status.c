@@ -40,11 +40,13 @@ is_busy (const struct query *query)
 
 /* Returns false unless the volume's data is a file on a disk that answers. */
 static bool
-measure_file (const struct volume *volume, struct stat *found)
+measure_file (const struct volume *volume, struct pool_results probes,
+              struct stat *found)
 {
   char *file = volume_file (volume->name, volume->conf);
   bool is_file = file != NULL &&
-    pool_state_of (pools_of_volume (volume->conf)) != POOL_IS_HUNG &&
+    pool_state_find (probes, pools_of_volume (volume->conf)).state !=
+      POOL_IS_HUNG &&
     stat (file, found) == 0 && S_ISREG (found->st_mode);
 
   free (file);
@@ -53,14 +55,15 @@ measure_file (const struct volume *volume, struct stat *found)
 
 /* The file can be sparse.  The size of a device is in the configuration. */
 static void
-measure (const struct volume *volume, struct copy_facts *facts)
+measure (const struct volume *volume, struct pool_results probes,
+         struct copy_facts *facts)
 {
   const char *given = volume->conf != NULL ? conf_value (volume->conf, "size")
                                            : NULL;
   struct stat found;
   uint64_t size = 0;
 
-  if (measure_file (volume, &found)) {
+  if (measure_file (volume, probes, &found)) {
     size = (uint64_t) found.st_size;
     facts->used_bytes = (uint64_t) found.st_blocks * 512;
     facts->has_used = true;
@@ -185,7 +188,7 @@ place (struct volume_row *row, const struct volume_conf *conf)
 }
 
 static void
-complete_row (const struct query *query)
+complete_row (const struct query *query, struct pool_results probes)
 {
   const struct volume_conf *conf = query->volume->conf;
   struct volume_row *row = query->row;
@@ -196,7 +199,7 @@ complete_row (const struct query *query)
   if (conf != NULL && conf->key != 0)
     place (row, conf);
   row->facts.exists = row->facts.knows_available = true;
-  measure (query->volume, &row->facts);
+  measure (query->volume, probes, &row->facts);
   if (row->status.state_name != NULL)
     add_status (query);
   else if ((row->facts.findings = find_without_node (query)).first != NULL)
@@ -264,7 +267,7 @@ ask_all (struct query *queries, struct pollfd *polled, size_t count,
 }
 
 struct volume_rows
-rows_ask (const struct volumes *volumes, int stop)
+rows_ask (const struct volumes *volumes, struct pool_results probes, int stop)
 {
   size_t count = volumes->count;
   struct query *queries = calloc (count + 1, sizeof *queries);
@@ -293,7 +296,7 @@ rows_ask (const struct volumes *volumes, int stop)
   ask_all (queries, polled, count, clock_ms () + VOLUMES_MS, stop);
   for (size_t i = 0; i < count; i++) {
     control_query_end (&queries[i].exchange);
-    complete_row (&queries[i]);
+    complete_row (&queries[i], probes);
   }
   free (queries);
   free (polled);

@@ -249,34 +249,21 @@ parse_jobs (struct world *world, const struct world_sources *sources)
 /* ------------------------------------------------------------------ sources */
 
 void
-world_parse_load_cluster (struct world_sources *sources, struct findings *saved)
+world_parse_load (struct world_sources *sources)
 {
-  bool is_cluster = conf_is_cluster (sources->pair);
-  AUTO (saved_monitor, monitor) = {};
-  struct world_parts parts = { .at[WORLD_MONITOR] = AS (saved_monitor,
-                                                        &monitor) };
-
-  if (is_cluster)
-    parts.at[WORLD_CLUSTER] = AS (saved_view, &sources->view);
-  if (is_cluster || saved != NULL)
-    world_file_read (&parts);
-  if (saved != NULL)
-    findings_add_all (saved, &monitor.findings, "");
-}
-
-void
-world_parse_load_saved (struct world_sources *sources)
-{
-  AUTO (saved_monitor, monitor) = {};
   struct world_parts parts = {
-    .at[WORLD_MONITOR] = AS (saved_monitor, &monitor),
-    .at[WORLD_ETCD] = AS (saved_etcd, &sources->etcd)
+    .at[WORLD_PROBES] = AS (pool_results, &sources->probes),
+    .at[WORLD_ETCD] = AS (saved_etcd, &sources->etcd),
+    .at[WORLD_MONITOR] = AS (saved_monitor, &sources->monitor),
+    .at[WORLD_ANSWER] = AS (pair_answer, &sources->answer),
   };
 
   parts.at[world_file_view_part (sources->pair)] = AS (saved_view,
                                                        &sources->view);
   world_file_read (&parts);
-  findings_add_all (&sources->findings, &monitor.findings, "");
+  /* The other host's clock has gone on since its answer came. */
+  if (sources->answer.exists)
+    sources->answer.time_s += parts.age_ms[WORLD_ANSWER] / 1000;
 }
 
 void
@@ -293,6 +280,8 @@ world_parse_free_sources (struct world_sources *sources)
   conf_free (sources->pair);
   saved_view_clear (&sources->view);
   saved_etcd_clear (&sources->etcd);
+  saved_monitor_clear (&sources->monitor);
+  pool_results_clear (&sources->probes);
   counts_clear (&sources->absences);
   view_notices_clear (&sources->notices);
   pair_answer_clear (&sources->answer);
@@ -310,14 +299,17 @@ world_parse (struct world *world, const struct world_sources *sources)
   *world = (struct world){
     .here = sources->here,
     .is_cluster = conf_is_cluster (sources->pair),
-    .has_view = view->exists,
+    .has_view = view->exists || sources->pair == NULL,
     .knows_volumes = sources->volumes.at != NULL,
     .volumes = allocate (sources->volumes.count, sizeof *world->volumes),
     .is_checked_now = sources->is_checked_now,
   };
   findings_add_all (&world->of_cluster, &view->findings, "");
   findings_add_all (&world->of_other_hosts, &view->monitor, "");
-  findings_add_all (&world->of_this_host, &sources->findings, "");
+  findings_add_all (&world->of_this_host,
+                    sources->is_checked_now ? &sources->findings
+                                            : &sources->monitor.findings,
+                    "");
   parse_hosts (world, sources);
   parse_etcd (&world->etcd, &sources->etcd);
   rows_foreach (row, &sources->volumes)

@@ -14,24 +14,24 @@ struct world_sources {
   char here[CONF_HOST];
   struct saved_view view;
   struct saved_etcd etcd;
+  struct saved_monitor monitor;
+  struct pool_results probes;
   struct counts absences; /* see world-file.h */
   struct view_notices notices;
   struct pair_answer answer; /* of the other host of a pair */
   struct silent_hosts silent;
   struct volume_rows volumes; /* after cluster_view_complete */
   struct findings findings;   /* of the check of this host */
-  bool is_checked_now;        /* else these are from the monitor's last run */
+  bool is_checked_now;        /* else the monitor's last run counts */
 };
 
-/* These add parts of the world's file to the SOURCES, which have their pair.
- * The first one adds the view of a cluster.  If SAVED is not NULL, it gets the
- * new findings of the monitor's last run.
+#define CLEANUP_SOURCES __attribute__ ((cleanup (world_parse_free_sources)))
+
+/* Adds the world's file to the SOURCES, which have their pair.  A run calls this
+ * once, before it asks the nodes.
  */
-void world_parse_load_cluster (struct world_sources *sources,
-                               struct findings *saved);
-/* Adds all that a program without root cannot ask for. */
-void world_parse_load_saved (struct world_sources *sources);
-/* Adds the absences and the notices. */
+void world_parse_load (struct world_sources *sources);
+/* Adds the two parts that must be newer than the answers of the nodes. */
 void world_parse_load_notices (struct world_sources *sources);
 void world_parse_free_sources (struct world_sources *sources);
 

@@ -1,20 +1,25 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Without a fault, these commands raise no problem on any host while they run,
-# neither in "health" nor on the page: an upgrade, a restart, a deletion, a
-# switchover, a snapshot, a move, a rebalance, and a reboot in a maintenance.
+# neither in "health", nor in the list, nor on the page: an upgrade, a restart,
+# a deletion, a switchover, a snapshot, a move, a rebalance, and a reboot in a
+# maintenance.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
 page=127.0.0.1:17099
 
 # watch_health HOST: notes each verdict in /root/verdicts, and each one other
-# than OK also in /root/alarms.
+# than OK also in /root/alarms.  So is each problem in the list.
 watch_health ()
 {
   on_machine "$1" systemd-run -q --unit=watch sh -c 'while sleep 0.1; do
     said=$(duetctl health) || echo "$said" >> /root/alarms
-    echo "$said" >> /root/verdicts; done'
+    echo "$said" >> /root/verdicts
+    duetctl list | grep -E "^(warning|critical|unknown): " > /root/listed
+    duetctl list --json | jq -c ".[].problems[]" >> /root/listed
+    [ ! -s /root/listed ] || sed "s/^/list: /" /root/listed >> /root/alarms
+    done'
 }
 
 # watch_page HOST: the same for its page.

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Each host of a pair, and then of a cluster, gives the same verdict.  A dead
 # host is one problem, and a volume that has stopped is one of its own.  The
-# list and the mail agree with it.
+# list, the pages and the mail agree with it.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
@@ -31,16 +31,40 @@ is_unknown ()
   said "^UNKNOWN: .*$1"
 }
 
-# page_agrees HOST: after the next run of its timer, its page has the problems
-# that "health" prints.
-page_agrees ()
+# get HOST PORT/PATH
+get ()
 {
-  local keys='map({severity, kind, subject, affects})'
+  on_machine "$1" curl -sSf -u "$(page_login "$1")" "127.0.0.1:$2"
+}
+
+# all_agree HOST: after the next run of its timer, its page, the page of its
+# node of vm2, and its list have the problems that "health" prints.
+all_agree ()
+{
+  local keys='map({severity, kind, subject, affects})' text
   on_machine "$1" systemctl start duet-monitor
   duetctl_at "$1" health --json || true
-  on_machine "$1" curl -sSf -u "$(page_login "$1")" \
-    127.0.0.1:17099/cluster.json | jq ".causes | $keys" |
-    diff - <(jq ".problems | $keys" "$dir/says") || fail "the page of $1"
+  mv "$dir/says" "$dir/health"
+  get "$1" 17099/cluster.json | jq ".causes | $keys" |
+    diff - <(jq ".problems | $keys" "$dir/health") || fail "the page of $1"
+  get "$1" 7180/host.json | jq ".problems | $keys" |
+    diff - <(jq ".problems | $keys" "$dir/health") || fail "the node on $1"
+  succeeds "$1" list
+  while read -r text; do
+    grep -qF -- "$text" "$dir/says" || fail "$text: $(cat "$dir/says")"
+  done < <(jq -r '.problems[].text' "$dir/health")
+  jq -r '.problems[] | "\(.severity): \(.subject): \(.text)"' \
+    "$dir/health" > "$dir/causes"
+  ! grep -E '^(warning|critical|unknown): ' "$dir/says" |
+    grep -vxF -f "$dir/causes" || fail "health on $1 does not name that"
+}
+
+# reads_the_world HOST COUNT ARGUMENT...: the command opens its file so often.
+reads_the_world ()
+{
+  on_machine "$1" strace -o /root/calls -e trace=openat duetctl "${@:3}"
+  [ "$(grep -c 'duet-world.json"' "$(root_of "$1")/root/calls")" = "$2" ] ||
+    fail "$(grep duet-world "$(root_of "$1")/root/calls")"
 }
 
 start_blank_hosts alpha beta gamma
@@ -49,6 +73,7 @@ succeeds alpha setup root@beta --yes
 for name in vm1 vm2; do
   succeeds alpha create $name 8M
 done
+succeeds alpha set vm2 http=127.0.0.1:7180 --yes
 does alpha vm1 'write -P 1 0 1M'
 
 echo 'A failure of the command is never OK'
@@ -62,23 +87,26 @@ succeeds beta health
 [ "$(wc -l < "$dir/says")" = 2 ] || fail "$(cat "$dir/says")"
 said '^OK: 2 volumes on 2 hosts$'
 said '^pool default: room for .* more; 16 MiB promised, 0 B in snapshots$'
-page_agrees beta
-page_agrees alpha
+# Once before the nodes are asked, and once for the notices.
+reads_the_world beta 2 health
+reads_the_world beta 2 list
+all_agree beta
+all_agree alpha
 on_machine beta sh -c 'echo wrong > /etc/duet/monitor.rc'
 verdict_is 1 'configuration error monitor.rc' alpha beta
-page_agrees beta
-page_agrees alpha
+all_agree beta
+all_agree alpha
 succeeds alpha list
 said '^warning: monitor.rc: beta reports'
 on_machine beta rm /etc/duet/monitor.rc
-page_agrees alpha
+all_agree alpha
 on_machine beta systemctl stop duet@vm1
 verdict_is 1 'node down vm1' alpha beta
 does alpha vm1 'read -P 1 0 1M'
 lists beta '^vm1  *- .* alpha  '
 on_machine alpha systemctl stop duet@vm1
 verdict_is 2 'stopped vm1' alpha beta
-page_agrees alpha
+all_agree alpha
 for name in alpha beta; do
   on_machine $name systemctl start duet@vm1
 done
@@ -94,13 +122,13 @@ verdict_is 0 '' alpha
 echo 'A host that cannot be asked'
 on_machine beta systemctl stop ssh
 verdict_is 3 'unknown beta' alpha
-page_agrees alpha
+all_agree alpha
 on_machine beta systemctl start ssh
 
 echo 'The idle volume of a dead host has not stopped'
 cut_power beta
 verdict_is 1 'node down beta+vm1+vm2' alpha
-page_agrees alpha
+all_agree alpha
 next_mail_is alpha 'node down (1)'
 said 'affects vm1, vm2$'
 give_power beta
@@ -118,6 +146,9 @@ succeeds alpha create vm3 8M --to=alpha,gamma
 verdict_is 0 '' alpha beta gamma
 succeeds beta health
 said '^pool default: .* 24 MiB promised, .* a rebuild fits, with .* to spare$'
+# Also once to store the new reports.
+reads_the_world beta 3 health
+reads_the_world beta 3 list --json
 # The first run of the timer starts the page, and tests etcd.
 wait_for 20 "on_machine alpha curl -s -u $(page_login alpha) \
   127.0.0.1:17099/metrics > '$dir/says' &&
