@@ -149,7 +149,8 @@ give_up (struct sim *sim, const struct sim_event *event)
 }
 
 void
-etcd_ask (struct sim *sim, struct node *node, const struct core_action *action)
+etcd_model_ask (struct sim *sim, struct node *node,
+                const struct core_action *action)
 {
   struct question *question = sim_alloc (sim, sizeof *question);
   struct sim_event event = { .run = question_comes,

@@ -728,6 +728,6 @@ shell_act (struct sim *sim, struct node *node, const struct core_action *action)
   case ACT_STATE: break;
   case ACT_ADMIN_DONE: admin_done (sim, node, action); break;
   case ACT_KEY_READ:
-  case ACT_KEY_CAS: etcd_ask (sim, node, action); break;
+  case ACT_KEY_CAS: etcd_model_ask (sim, node, action); break;
   }
 }

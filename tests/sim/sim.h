@@ -972,8 +972,8 @@ void link_drained (struct sim *sim, struct node *node);
 bool link_moves (struct sim *sim, const struct node *node, bool inwards);
 
 /* sim-etcd.c */
-void etcd_ask (struct sim *sim, struct node *node,
-               const struct core_action *action);
+void etcd_model_ask (struct sim *sim, struct node *node,
+                     const struct core_action *action);
 void etcd_check_action (struct sim *sim, struct node *node,
                         const struct core_action *action);
 void etcd_check_record (struct sim *sim, int node,
