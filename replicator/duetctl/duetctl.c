@@ -57,8 +57,8 @@ forward_to_primary (const struct command_line *line)
     return ASK_NOT_PRIMARY;
   if (status == PEER_LOST) {
     complain ("the connection to the primary, %s, has failed.  Check duetctl "
-              "status, and run the command there.",
-              peer->name);
+              "status %s, and run the command there.",
+              peer->name, line->volume);
     status = EXIT_UNREACHABLE;
   }
   return status;
@@ -141,6 +141,7 @@ run_at_node (const struct command_line *line)
   at_node.socket = found;
   at_node.volume = volume;
   audit_choose_volume (volume);
+  complain_choose_volume (volume, NULL);
   if (line->peer_via != NULL && line->from_count == 0 &&
       (scope == SCOPE_PRIMARY || scope == SCOPE_PRIMARY_VOLUME))
     status = forward_to_primary (&at_node);
@@ -237,6 +238,7 @@ run_command (struct command_line *line, int count, char **words)
     status = confirm_names (line);
   if (status != EXIT_OK)
     return status;
+  complain_choose_volume (line->volume, line->socket);
   audit_begin (line);
   status = run_in_scope (line);
   audit_end (line, status);

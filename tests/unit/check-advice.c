@@ -127,25 +127,41 @@ START_TEST (collected_errors_nest)
 }
 END_TEST
 
-static const char *const reasons[][2] = {
-  { "both copies are in sync", "both copies are in sync" },
-  { "run duetctl resume there", "run duetctl resume vm there" },
-  { "(or run duetctl take VOLUME --fence)",
-    "(or run duetctl take vm --fence)" },
+#define GIVES_UP                                                              \
+  ".  That gives up the writes that only the other copy has, so first check " \
+  "that "
+
+/* A reason, its complete form, and what follows the hosts. */
+static const char *const reasons[][3] = {
+  { "both copies are in sync", "both copies are in sync", "" },
+  { "run duetctl resume there", "run duetctl resume vm there", "" },
+  { "(or run duetctl take VOLUME --fence)", "(or run duetctl take vm --fence)",
+    GIVES_UP "the other host is off" },
   { "duetctl discard, or duetctl promote --force",
-    "duetctl discard vm, or duetctl promote --force vm" },
-  { "run duetctl host repair", "run duetctl host repair" },
+    "duetctl discard vm, or duetctl promote --force vm",
+    ".  The writes that only the discarded copy has are lost, so first save "
+    "what you need of them" GIVES_UP "the other node does not serve" },
+  { "duetctl verify helps, or duetctl verify vm --accept",
+    "duetctl verify vm helps, or duetctl verify vm --accept", "" },
+  { "run duetctl host repair", "run duetctl host repair", "" },
 };
 
 START_TEST (the_commands_of_a_reason_name_volume_and_hosts)
 {
-  char text[ADVICE_TEXT];
+  const char *const *reason = reasons[_i];
+  char text[ADVICE_TEXT], expected[ADVICE_TEXT];
 
-  ck_assert_str_eq (advice_complete (reasons[_i][0], "vm", "a", NULL, text),
-                    reasons[_i][1]);
-  advice_complete (reasons[_i][0], "vm", "a", "b", text);
-  ck_assert_str_eq (text + strlen (reasons[_i][1]),
-                    _i > 0 ? " (this node is on a, and its peer on b)" : "");
+  ck_assert_str_eq (ADVICE_FOR (reason[0], ""), reason[0]);
+  snprintf (expected, sizeof expected, "%s%s", reason[1], reason[2]);
+  ck_assert_str_eq (advice_complete (reason[0], "vm", "a", NULL, text),
+                    expected);
+  snprintf (expected, sizeof expected, "%s%s%s", reason[1],
+            _i > 0 ? " (this node is on a, and its peer on b)" : "", reason[2]);
+  ck_assert_str_eq (advice_complete (reason[0], "vm", "a", "b", text),
+                    expected);
+  ck_assert_ptr_nonnull (strstr (
+    advice_complete ("duetctl host remove HOST --force", "vm", "a", "b", text),
+    "remove b --force"));
 }
 END_TEST
 

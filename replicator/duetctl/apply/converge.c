@@ -108,8 +108,7 @@ report_state (const struct work *work, const char *what,
 {
   complain ("%s: %s: %s: %s.", work->name, what,
             format_or_dash (status->state_name),
-            status->exists ? format_or_dash (status->reason_text)
-                           : "the node does not answer");
+            status->exists ? REASON_OF (status) : "the node does not answer");
 }
 
 static bool

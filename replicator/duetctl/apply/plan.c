@@ -120,7 +120,8 @@ may_restart (const struct apply_volume *volume, int i)
 
   return answer == GATE_OPEN ||
     fail_with (false, "%s: its node on %s must restart, but %s.", volume->name,
-               volume->hosts[i]->node->name, gate_explain (answer));
+               volume->hosts[i]->node->name,
+               ADVICE_FOR (gate_explain (answer), volume->name));
 }
 
 /* An interrupted change may have left hosts with different keys or etcds. */

@@ -94,12 +94,13 @@ find_id (const char *path, const char *name, char id[SIZE_TEXT], int *status)
             found.items.count > 0 ? found.items.at[0].id : "");
   *status = EXIT_REFUSED;
   if (found.items.count == 0)
-    complain ("there is no snapshot \"%s\": duetctl snapshot list", name);
+    complain ("there is no snapshot \"%s\": duetctl snapshot list %s", name,
+              complain_volume ());
   else if (found.items.count > 1)
     complain ("there are two snapshots \"%s\", one on each node.  duetctl "
-              "snapshot list\nshows the id of each: use that instead of the "
+              "snapshot list %s\nshows the id of each: use that instead of the "
               "name, or delete one.",
-              name);
+              name, complain_volume ());
   return found.items.count == 1;
 }
 
@@ -148,7 +149,7 @@ check_idle (struct rollback *rollback, int *status)
   if (!node.state.is_in_charge)
     return fail_with (
       false, "run the command on the node that serves.  This one is %s: %s.",
-      format_or_dash (node.state_name), format_or_dash (node.reason_text));
+      format_or_dash (node.state_name), REASON_OF (&node));
   if (!has_clients || rollback->force)
     return true;
   CLEANUP_FREE char *clients = lists_join (node.clients, ", ");
@@ -363,7 +364,8 @@ report_done (const struct rollback *rollback, bool can_undo)
             SIZE_OF (final_size (rollback)));
   if (can_undo && rollback->safety[0] != '\0' &&
       strcmp (rollback->safety, name) != 0)
-    printf ("To undo that: duetctl snapshot rollback %s\n", rollback->safety);
+    printf ("To undo that: duetctl snapshot rollback %s %s\n", rollback->safety,
+            complain_volume ());
 }
 
 /* With NEEDS_TASK, writes the task before the first change.  The task stays as

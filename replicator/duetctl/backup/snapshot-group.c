@@ -124,8 +124,8 @@ static void
 lose (struct group *group, struct member *member)
 {
   complain ("%s: the connection to the node has failed: %s.\n"
-            "See duetctl status, and then duetctl snapshot list.",
-            member->name, strerror (errno));
+            "See duetctl status %s, and then duetctl snapshot list %s.",
+            member->name, strerror (errno), member->name, member->name);
   drop (group, member, EXIT_UNREACHABLE);
 }
 

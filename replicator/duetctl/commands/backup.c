@@ -62,15 +62,16 @@ complain_of_source (const struct backup *backup)
     complain ("no node can be reached to read the snapshot %s: %s",
               options->name, nbd_reader_connect_error ());
   else if (options->since == NULL)
-    complain ("no node can read the snapshot %s: duetctl snapshot list shows\n"
-              "whether it exists, or was released.",
-              options->name);
+    complain (
+      "no node can read the snapshot %s: duetctl snapshot list %s shows\n"
+      "whether it exists, or was released.",
+      options->name, complain_volume ());
   else
     complain (
       "no node can read the snapshot %s and tell what was written since\n"
-      "%s: is either deleted, or lost?  See duetctl snapshot list.\n"
+      "%s: is either deleted, or lost?  See duetctl snapshot list %s.\n"
       "Without --since the whole volume is copied.",
-      options->name, options->since);
+      options->name, options->since, complain_volume ());
 }
 
 /* ---------------------------------------------------------------- state */

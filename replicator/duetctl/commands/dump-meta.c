@@ -275,7 +275,7 @@ show_meta (const struct meta_dump *dump)
     "file        %s, %s\n", file,
     dump->is_locked
       ? "in use by a running node, which may change it at any moment: use "
-        "duetctl status instead"
+        "duetctl status VOLUME instead"
       : "not in use");
   for (unsigned i = 0; i < META_SLOTS; i++)
     show_slot (i, &dump->slots[i]);

@@ -91,7 +91,8 @@ check_volume (const struct service *service, const struct volume *volume)
   enum gate_answer answer = gate_ask (&question);
 
   return answer == GATE_OPEN ||
-    fail_with (false, "%s: %s.", volume->name, gate_explain (answer));
+    fail_with (false, "%s: %s.", volume->name,
+               ADVICE_FOR (gate_explain (answer), volume->name));
 }
 
 static bool

@@ -82,7 +82,7 @@ show_answer (const struct command_line *line, const struct node_done *done)
   if (!commands_needs_text (line, done->exists, AS (node_done, done)))
     return;
   show_state (line, &done->status);
-  printf (": %s\n", format_or_dash (done->status.reason_text));
+  printf (": %s\n", REASON_OF (&done->status));
   if (done->in_doubt.count > 0)
     printf ("These ranges are in doubt.  They may have old data, so check the "
             "file system:\n");
@@ -129,7 +129,8 @@ run_promote (const struct command_line *line)
   if (!is_given (line, OPTION_FORCE)) {
     complain ("promote makes a node serve although its copy may be outdated.\n"
               "Make sure that the peer does not serve, then use --force.\n"
-              "If both nodes are healthy, use duetctl switchover.");
+              "If both nodes are healthy, use duetctl switchover %s.",
+              complain_volume ());
     return EXIT_USAGE;
   }
   AUTO (node_done, done) = {};
@@ -294,8 +295,7 @@ report_timeout (const struct node_status *status, const char *word)
     complain ("gave up waiting for %s: the node cannot be reached.", word);
   else if (!fulfils (status, word))
     complain ("gave up waiting for %s: the node is %s: %s.", word,
-              format_or_dash (status->state_name),
-              format_or_dash (status->reason_text));
+              format_or_dash (status->state_name), REASON_OF (status));
   else
     complain ("gave up waiting for snapshots with one copy: %s.",
               status->snapshots.single_names);

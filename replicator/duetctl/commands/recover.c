@@ -120,7 +120,7 @@ wait_available (const char *name, const struct volume_conf *conf)
   else
     complain ("%s: the node does not serve: %s.  See \"No whole copy\" in "
               "docs/recovery.md.",
-              name, format_or_dash (status.reason_text));
+              name, REASON_OF (&status));
   return available;
 }
 
@@ -152,8 +152,7 @@ select_volume (const char *name, const struct volume_conf *conf,
     lists_add_text (blocked, "%s", name);
   if (!good)
     complain ("%s: not changed: %s.  See: duetctl status %s", name,
-              status.exists ? format_or_dash (status.reason_text)
-                            : "the node does not answer",
+              status.exists ? REASON_OF (&status) : "the node does not answer",
               name);
   return good;
 }

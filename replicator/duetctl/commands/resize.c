@@ -59,8 +59,9 @@ run_resize (const struct command_line *line)
   if (!node.exists)
     return status;
   if (!node.resize.exists) {
-    complain ("the node was restarted during the resize: duetctl status "
-              "shows the size.");
+    complain ("the node was restarted during the resize: duetctl status %s "
+              "shows the size.",
+              complain_volume ());
     return EXIT_REFUSED;
   }
   if (ended != NULL)

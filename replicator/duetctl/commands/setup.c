@@ -430,9 +430,9 @@ set_up (struct setup *setup, const struct command_line *line)
     pair_text_show_page (stored);
   if (!is_second && setup->witness == NULL &&
       conf_find (setup->pair, "arbiter") == NULL)
-    printf ("The pair has no witness, so a failed host's volumes wait for "
-            "\"duetctl take\n--fence\".  To add one, run: duetctl witness add "
-            "root@HOST\n");
+    printf ("The pair has no witness, so a failed host's volumes wait for\n"
+            "\"duetctl take VOLUME --fence\".\n"
+            "To add one, run: duetctl witness add root@HOST\n");
   if (!is_second)
     printf ("The pair is ready.  To create a volume, run:\n"
             "  duetctl create data 10G\n");

@@ -60,9 +60,9 @@ warn_of_single_copies (struct snapshot_items all)
   fflush (stdout);
   if (single > 0)
     fprintf (stderr,
-             "warning: %zu snapshot%s only one copy.  duetctl status shows "
+             "warning: %zu snapshot%s only one copy.  duetctl status %s shows "
              "whether\nthe nodes are making the second one.\n",
-             single, single == 1 ? " has" : "s have");
+             single, single == 1 ? " has" : "s have", complain_volume ());
 }
 
 static void
@@ -163,7 +163,8 @@ run_snapshot_create (const struct command_line *line)
 static int
 refuse_missing (const char *name)
 {
-  complain ("there is no snapshot \"%s\": see duetctl snapshot list.", name);
+  complain ("there is no snapshot \"%s\": see duetctl snapshot list %s.", name,
+            complain_volume ());
   return EXIT_REFUSED;
 }
 

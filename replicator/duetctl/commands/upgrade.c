@@ -45,7 +45,7 @@ wait_insync (const char *path, const char *volume)
   if (!node.state.is_in_sync)
     return fail_with (EXIT_TIMEOUT, "%s: restarted, but not in sync: %s: %s.",
                       volume, format_or_dash (node.state_name),
-                      format_or_dash (node.reason_text));
+                      REASON_OF (&node));
   printf ("%s: runs %s, in sync\n", volume, format_or_dash (node.version));
   return EXIT_OK;
 }
@@ -79,9 +79,8 @@ may_restart (const char *volume, const struct volume_conf *conf,
     return fail_with (
       false,
       "%s: not restarted, because the pair is not in sync: %s: %s.\n"
-      "When it is (duetctl wait insync), run this command again.",
-      volume, format_or_dash (status->state_name),
-      format_or_dash (status->reason_text));
+      "When it is (duetctl wait insync %s), run this command again.",
+      volume, format_or_dash (status->state_name), REASON_OF (status), volume);
   if (answer == GATE_NO_ETCD)
     return fail_with (false,
                       "%s: not restarted, because the volume would stop until "
@@ -92,7 +91,7 @@ may_restart (const char *volume, const struct volume_conf *conf,
                           "repair"
                         : "Repair or replace the witness (duetctl witness)");
   return fail_with (false, "%s: not restarted, because %s.", volume,
-                    gate_explain (answer));
+                    ADVICE_FOR (gate_explain (answer), volume));
 }
 
 static int

@@ -64,14 +64,15 @@ show_bad_blocks (const struct node_verify *verify)
   if (lost == 0)
     return;
   fflush (stdout);
-  complain ("%" PRIu64
-            " %s no good copy, and reads there fail.  %s the data from a "
-            "backup, or keep the damaged bytes with: duetctl verify --accept",
-            lost, lost == 1 ? "block has" : "blocks have",
-            verify->is_of_one_copy
-              ? "If the volume has a second node, start it and verify again.  "
-                "Otherwise restore"
-              : "Restore");
+  complain (
+    "%" PRIu64 " %s no good copy, and reads there fail.  %s the data from a "
+    "backup, or keep the damaged bytes with: duetctl verify --accept %s",
+    lost, lost == 1 ? "block has" : "blocks have",
+    verify->is_of_one_copy
+      ? "If the volume has a second node, start it and verify again.  "
+        "Otherwise restore"
+      : "Restore",
+    complain_volume ());
 }
 
 static void
@@ -167,8 +168,9 @@ compare (const struct command_line *line, const char *path,
     if (!json)
       show_comparison (&node.verify, active);
     progress_check_interrupt (
-      "the nodes continue to compare: duetctl status shows what they find, "
-      "duetctl verify --stop ends it.");
+      ADVICE_FOR ("the nodes continue to compare: duetctl status VOLUME shows "
+                  "what they find, duetctl verify --stop VOLUME ends it.",
+                  complain_volume ()));
   }
 
   node_verify_set (result, &node.verify);
@@ -310,10 +312,13 @@ repair_from (const struct command_line *line, const char *path)
     return status;
   if (!state.is_in_sync || state.is_verifying)
     return fail_with (
-      EXIT_REFUSED, "nothing was repaired, because %s.",
+      EXIT_REFUSED,
       state.is_verifying
-        ? "a comparison runs.  Wait for its end, or run: duetctl verify --stop"
-        : "the copies are not in sync.  Wait for that: duetctl wait insync");
+        ? "nothing was repaired, because a comparison runs.  Wait for its end, "
+          "or run: duetctl verify --stop %s"
+        : "nothing was repaired, because the copies are not in sync.  Wait for "
+          "that: duetctl wait insync %s",
+      complain_volume ());
   if (!state.is_in_charge &&
       (status = switchover_here (path, &state)) != EXIT_OK)
     return status;

@@ -247,7 +247,7 @@ instance_start (const struct instance *instance, bool *runs)
 
   if (output == NULL) {
     complain ("the witness on %s cannot be started.  Fix the error above, or "
-              "run duetctl witness replace with another machine.",
+              "run duetctl witness replace HOST with another machine.",
               instance->destination);
     return false;
   }

@@ -168,7 +168,8 @@ now=$(TZ=UTC stat -c "$identity" data/member/snap/db 2> /dev/null)
 if [ "$1" = record ]; then
   echo "$now" > created
 else
-  echo 'The database was replaced, and is not used: duetctl witness replace'
+  echo 'The database was replaced, and is not used:' \
+    'duetctl witness replace HOST'
   rm -rf data.unused
   mv -T data data.unused || exit
 fi

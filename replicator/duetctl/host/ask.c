@@ -103,7 +103,8 @@ exchange (const char *path, const struct node_request *request,
         !control_query_get (&query, answer, AS (node_result, &result)))
       complain_answer (path, errno);
     if (!result.exists && patient)
-      complain ("the result of the command is unknown: see duetctl status.");
+      complain ("the result of the command is unknown: see duetctl status %s.",
+                complain_volume ());
   }
   control_query_end (&query);
   if (!result.exists || result.is_refused)
@@ -193,7 +194,10 @@ ask_check_answer (struct node_result result)
     return result.exists ? EXIT_OK : EXIT_UNREACHABLE;
   if (allows_role_change && result.reason == REASON_NOT_PRIMARY)
     return ASK_NOT_PRIMARY;
-  complain ("the node says: %s", result.error);
+  /* A socket would be wrong in a command for the peer. */
+  const char *volume = complain_volume ()[0] != '-' ? complain_volume () : "";
+
+  complain ("the node says: %s", ADVICE_FOR (result.error, volume));
   return result.is_undecided
     ? fail_with (EXIT_TIMEOUT,
                  "the command has begun, and its result is unknown.")

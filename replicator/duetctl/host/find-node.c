@@ -89,11 +89,10 @@ report_volume_needed (const char *const *names, size_t count)
   if (only != NULL)
     report_no_node (only);
   else if (count == 0)
-    complain (
-      "no node runs here.  duetctl list shows the volumes, and duetctl create\n"
-      "creates one.  If the node was started by hand, give its control "
-      "socket:\n"
-      "-s SOCKET.");
+    complain ("no node runs here.  duetctl list shows the volumes, and\n"
+              "duetctl create VOLUME SIZE creates one.\n"
+              "If the node was started by hand, give its control socket:\n"
+              "-s SOCKET.");
   else {
     complain ("several volumes run here: give the name of one.");
     fprintf (stderr, "Running volumes:");

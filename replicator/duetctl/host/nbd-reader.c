@@ -257,12 +257,14 @@ nbd_reader_check_snapshot (const struct nbd_reader_backup_options *options)
          clock_ms () - began_ms < CATCH_UP_MS)
     run_sleep_ms (RETRY_MS);
   if (!same)
-    complain ("%s: %s.", options->name,
-              why[0] != '\0'
-                ? why
-                : "the nodes have different snapshots of that name: duetctl "
-                  "snapshot list\nshows the id of each, which can be used "
-                  "instead");
+    complain (
+      "%s: %s.", options->name,
+      why[0] != '\0'
+        ? why
+        : ADVICE_FOR (
+            "the nodes have different snapshots of that name: duetctl snapshot "
+            "list VOLUME\nshows the id of each, which can be used instead",
+            complain_volume ()));
   return same;
 }
 

@@ -30,9 +30,9 @@ present_confirm (const char *path, struct node_status *node, int *status)
       *status = fail_with (
         EXIT_TIMEOUT,
         "the peer has been silent for %d s, but the node has "
-        "not closed the link yet.  Check duetctl status, and "
-        "run the command again.",
-        PROOF_MS / 1000);
+        "not closed the link yet.  Check duetctl status %s, and run the "
+        "command again.",
+        PROOF_MS / 1000, complain_volume ());
       return;
     }
     run_sleep_ms (POLL_MS);

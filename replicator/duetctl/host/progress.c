@@ -117,11 +117,14 @@ progress_follow_resync (const char *path)
       printf ("%s\n",
               status.state.is_in_sync
                 ? "both copies are the same"
-                : "the resync waits for the peer: see duetctl status");
+                : ADVICE_FOR (
+                    "the resync waits for the peer: see duetctl status VOLUME",
+                    complain_volume ()));
     }
     progress_check_interrupt (
-      "the nodes continue in the background: duetctl status shows the "
-      "progress.");
+      ADVICE_FOR ("the nodes continue in the background: duetctl status VOLUME "
+                  "shows the progress.",
+                  complain_volume ()));
     if (!over)
       run_sleep_ms (FOLLOW_MS);
   }

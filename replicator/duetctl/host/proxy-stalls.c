@@ -36,11 +36,13 @@ proxy_stalls_add (struct volume_rows *rows)
     CLEANUP_FINDINGS struct findings stall = { NULL };
 
     if (unstored[i].why[0] != '\0')
-      findings_note (&stall, FINDING_PROXY_UNSTORED, unstored[i].why);
+      findings_note (&stall, FINDING_PROXY_UNSTORED,
+                     ADVICE_FOR (unstored[i].why, volume));
     else if (stalls[i].is_asked && !stalls[i].has_answered)
       findings_note (&stall, FINDING_PROXY_HANGS, volume);
     else if (stalls[i].why[0] != '\0')
-      findings_note (&stall, FINDING_PROXY_STALLS, stalls[i].why);
+      findings_note (&stall, FINDING_PROXY_STALLS,
+                     ADVICE_FOR (stalls[i].why, volume));
     if (stall.first != NULL)
       add_stall (&rows->at[i], &stall);
   }

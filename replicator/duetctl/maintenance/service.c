@@ -97,7 +97,7 @@ service_check_moves (const struct cluster *cluster)
         false, "%s: %s.", entry->name,
         arrives
           ? "a copy is on its way to this host.  Wait until the move has ended"
-          : gate_explain (answer));
+          : ADVICE_FOR (gate_explain (answer), entry->name));
   }
   return good;
 }

@@ -102,16 +102,20 @@ catalog_warning (const struct mirror *mirror, const struct entry *entry)
       "--to=HOST",
       mirror->name);
   if (entry->is_written && life_phase (entry) == LIFE_PROMOTED)
-    return lists_copy_text (
-      "the pair has written it too, so the sites differ.  "
-      "Stop its guest at one site.  Then run duetctl mirror "
-      "return, or duetctl mirror promote --undo");
+    return format_text (
+      "the pair has written it too, so the sites differ.  Stop its guest at "
+      "one site, and save what you need there.  Then run at the mirror: "
+      "duetctl mirror return %s --to=HOST, which overwrites the pair's writes, "
+      "or duetctl mirror promote %s --undo --volumes=%s, which discards those "
+      "at the mirror",
+      mirror->name, mirror->name, entry->copy);
   if (entry->damaged > 0 && (damage = damage_warning (mirror, entry)) != NULL)
     return damage;
   if (entry->has_lost_states)
-    return lists_copy_text (
+    return format_text (
       "states are missing on the data disk of the mirror.  "
-      "To accept that, run duetctl mirror add again at the mirror");
+      "To accept that, run duetctl mirror add %s again at the mirror",
+      mirror->name);
   if (late != 0 && disk_has (mirror, entry, late, DISK_HELD))
     return format_text (
       "its guest may have written at the mirror after the return, and only a "

@@ -17,7 +17,7 @@ on_alarm (int number)
 {
   const char *parts[] = { "duetctl: ", watched,
                           ": a node has not answered for 5 minutes.  Check its "
-                          "disk, and see duetctl status.\n" };
+                          "disk, and see duetctl health.\n" };
 
   (void) number;
   for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)

@@ -25,6 +25,7 @@ struct level {
 
 static struct level printing, *collecting;
 static const char *subject;
+static char chosen[sizeof "-s " + sizeof (struct sockaddr_un)] = "VOLUME";
 
 static struct level *
 present_level (void)
@@ -36,6 +37,21 @@ void
 complain_about (const char *volume)
 {
   subject = volume;
+}
+
+void
+complain_choose_volume (const char *volume, const char *socket)
+{
+  if (volume != NULL)
+    snprintf (chosen, sizeof chosen, "%s", volume);
+  else if (socket != NULL)
+    snprintf (chosen, sizeof chosen, "-s %s", socket);
+}
+
+const char *
+complain_volume (void)
+{
+  return subject != NULL ? subject : chosen;
 }
 
 void

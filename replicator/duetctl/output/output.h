@@ -46,6 +46,12 @@ void complain_advise (struct advice *advice, const char *format, ...)
 
 /* From now on, each message begins with VOLUME, unless VOLUME is NULL. */
 void complain_about (const char *volume);
+/* Notes the VOLUME that the command is about, or else its SOCKET.  Both may be
+ * NULL.
+ */
+void complain_choose_volume (const char *volume, const char *socket);
+/* Returns the words that select this volume in a suggested command. */
+const char *complain_volume (void);
 /* Between a call with true and its call with false, messages are dropped, or
  * collected.  These pairs of calls nest, and the innermost one decides.
  */
@@ -64,6 +70,10 @@ void complain_connect (const char *path, int failed);
 
 /* Returns "-" for a TEXT that is NULL or empty. */
 const char *format_or_dash (const char *text);
+/* The reason in a node's STATUS, with commands that run as they are printed. */
+#define REASON_OF(status)                             \
+  ADVICE_FOR (format_or_dash ((status)->reason_text), \
+              (status)->exists ? (status)->volume_name : "")
 
 /* These functions format a value in BUFFER and return it: a size in binary
  * units, a duration such as "1.5 ms", or a remaining time such as "1:05:00".

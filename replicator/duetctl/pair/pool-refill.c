@@ -67,8 +67,7 @@ end_volume (struct refill *refill, const char *name,
               name, status->snapshots.single_names, name);
   else
     complain ("%s is not refilled: %s.", name,
-              status->exists ? status->reason_text
-                             : "its node does not answer");
+              status->exists ? REASON_OF (status) : "its node does not answer");
   flags_put (&refill->ended, name, is_complete);
 }
 

@@ -152,17 +152,18 @@ decide_diverged (struct takeover *takeover)
   if (takeover->is_outdated)
     return refuse (takeover, "diverged",
                    "the copies have diverged, and the copy of this host is "
-                   "outdated.  Run the guest on %s, or give up this copy: "
-                   "duetctl discard %s",
+                   "outdated.  Run the guest on %s, or give up this copy, and "
+                   "lose the writes that only it has: duetctl discard %s",
                    takeover->other_name, takeover->name);
   if (takeover->status.state.is_ready &&
       (takeover->status.overrules || takeover->own_record[0] != '\0'))
     return use_own_copy (takeover);
-  return refuse (takeover, "diverged",
-                 "the copies have diverged, and the cluster does not know "
-                 "which one is current.  Run \"duetctl discard %s\" on the "
-                 "host whose copy you give up.",
-                 takeover->name);
+  return refuse (
+    takeover, "diverged",
+    "the copies have diverged, and the cluster does not know "
+    "which one is current.  Run \"duetctl discard %s\" on the host whose copy "
+    "you give up.  The writes that only that copy has are lost.",
+    takeover->name);
 }
 
 /* May this host take the volume without a link, although the other host runs?
@@ -225,7 +226,7 @@ decide (struct takeover *takeover)
     return refuse (takeover, "unusable",
                    "the copy of this host is unusable (%s).  Repair it, or "
                    "move the guest to %s.",
-                   takeover->status.reason_text, other);
+                   REASON_OF (&takeover->status), other);
   /* Connected nodes know which copy is current.  If this copy is being resynced
    * or has failed, the proxy uses the other host's node.
    */
@@ -237,7 +238,7 @@ decide (struct takeover *takeover)
                    "the copy of this host is unusable (%s), and there is no "
                    "connection to %s.  Start %s, or repair the replication "
                    "link.",
-                   takeover->status.reason_text, other, other);
+                   REASON_OF (&takeover->status), other, other);
   if (!takeover->has_quorum)
     return refuse (takeover, "no-quorum",
                    "there is no connection to %s or the copies have diverged, "

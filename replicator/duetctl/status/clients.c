@@ -243,7 +243,8 @@ clients_check_none (const struct client_query *query)
   else if (!query->is_fenced && silent_holder (&hosts) != NULL)
     complain ("%s may be in use: %s is its holder, and cannot be asked for its "
               "clients.\n"
-              "If that host is off, first run: duetctl take %s --fence",
+              "If that host is off, and you can lose what it has written "
+              "alone, first run: duetctl take %s --fence",
               query->volume, silent_holder (&hosts), query->volume);
   else
     return true;

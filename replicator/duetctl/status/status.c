@@ -243,7 +243,8 @@ show_problems (FILE *out, const struct node_status *status)
     else
       fprintf (out, "problem     %s\n", one->kind);
   vector_foreach (warning, status->warnings)
-    fprintf (out, "warning     %s\n", *warning);
+    fprintf (out, "warning     %s\n",
+             ADVICE_FOR (*warning, status->volume_name));
 }
 
 static void
@@ -260,7 +261,7 @@ show_role (FILE *out, const struct node_status *status)
   fprintf (out, "state       %s, %s clients\n",
            format_or_dash (status->state_name),
            status->is_serving ? "serving" : "not serving");
-  fprintf (out, "reason      %s\n", format_or_dash (status->reason_text));
+  fprintf (out, "reason      %s\n", REASON_OF (status));
   show_problems (out, status);
   if (status->generation.epoch == 0)
     fprintf (out, "generation  none yet\n");

@@ -183,10 +183,10 @@ await_peer (const struct creation *creation)
   }
   if (ready && !creation->alone)
     printf ("%s: %s: %s\n", name, format_or_dash (status.state_name),
-            format_or_dash (status.reason_text));
+            REASON_OF (&status));
   else if (!ready)
     complain ("%s: its node was started and does not serve: %s.", name,
-              format_or_dash (status.reason_text));
+              REASON_OF (&status));
   return ready ? EXIT_OK : EXIT_TIMEOUT;
 }
 

@@ -74,7 +74,8 @@ take_ask (const char *volume, const char *request,
   known = exportname_parse_description (answer, holder);
   if (known && holder->why[0] == '\0')
     return EXIT_OK;
-  complain ("%s: %s.", volume, known ? holder->why : answer);
+  complain ("%s: %s.", volume,
+            ADVICE_FOR (known ? holder->why : answer, volume));
   return EXIT_REFUSED;
 }
 

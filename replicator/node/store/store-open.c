@@ -152,11 +152,11 @@ check_known (const struct store *store, const struct store_config *config,
                          "resync this node",
                          store->path);
   if (config->size > record->size)
-    return store_refuse (
-      message, EINVAL,
-      "size=%" PRIu64 ", but %s has size %" PRIu64
-      "; leave out size=; duetctl resize makes the volume larger",
-      config->size, store->path, record->size);
+    return store_refuse (message, EINVAL,
+                         "size=%" PRIu64 ", but %s has size %" PRIu64
+                         "; leave out size=; to make the volume larger, run "
+                         "duetctl resize SIZE VOLUME",
+                         config->size, store->path, record->size);
   if (config->size != 0 && config->size != record->size &&
       (record->made_size == 0 || config->size < record->made_size))
     return store_refuse (message, EINVAL,

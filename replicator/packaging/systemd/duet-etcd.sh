@@ -27,7 +27,8 @@ start ()
   # Without options, etcd would have no access control.
   if [ -z "$options" ]; then
     echo "duet-etcd: $1 has no options for etcd.  In a cluster, run:" \
-      'duetctl host repair.  For a pair, run: duetctl witness replace' >&2
+      'duetctl host repair.  For a pair, run:' \
+      'duetctl witness replace HOST' >&2
     exit 78
   fi
   # By default, a change costs two more syncs for the database, which wear the

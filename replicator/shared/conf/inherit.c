@@ -187,8 +187,9 @@ inherit_place (struct volume_conf *conf, char wrong[CONF_ERROR / 2])
     return true;
   snprintf (wrong, CONF_ERROR / 2,
             "placement=%.200s: this does not fit the hosts of a cluster in "
-            "pair.conf.  Undo an edit of this line, and use duetctl move.  If "
-            "this host was restored, run on another one: duetctl host repair",
+            "pair.conf.  Undo an edit of this line, and use duetctl move "
+            "VOLUME.  If this host was restored, run on another one: duetctl "
+            "host repair",
             value);
   return false;
 }

@@ -24,7 +24,9 @@ static const struct {
                            "duetctl host remove $" },
   [ADVICE_REMOVE_ANY_LOST] = { "remove-any-lost", "If hosts are lost, run",
                                "duetctl host remove LOST-HOSTS" },
-  [ADVICE_GIVE_UP] = { "give-up", "If you have lost $ permanently, add --force",
+  [ADVICE_GIVE_UP] = { "give-up",
+                       "If you have lost $ permanently, add --force, which "
+                       "gives up the writes that no other host has",
                        "duetctl host remove $ --force" },
   [ADVICE_REMOVE_RUNNING] = { "remove-running",
                               "Switch that host off, or omit the option",
@@ -224,48 +226,109 @@ advice_append (char *text, size_t size, const struct advice *advice)
 
 /* ----------------------------------------------------- the reason of a node */
 
-/* Returns the length of the command that TEXT begins with, if that command
- * takes a volume next.  Otherwise returns 0.
- */
-static size_t
-measure_command (const char *text)
-{
-  static const char *const commands[] = {
-    "duetctl discard", "duetctl promote --force", "duetctl resume",
-    "duetctl take",    "duetctl verify --repair", "duetctl witness recover",
-  };
+#define PROGRAM "duetctl "
+#define LOSES_PEER \
+  "That gives up the writes that only the other copy has, so first check that "
 
+/* The commands that a node suggests without their argument. */
+static const struct command {
+  const char *words;
+  enum { TAKES_VOLUME, TAKES_PEER, TAKES_ANY_HOST } takes;
+  const char *loss; /* what is lost, and what to check first; or NULL */
+} commands[] = {
+  { .words = "discard",
+    .loss = "The writes that only the discarded copy has are lost, so first "
+            "save what you need of them" },
+  { "host remove", TAKES_PEER, LOSES_PEER "its host cannot be brought back" },
+  { .words = "promote --force",
+    .loss = LOSES_PEER "the other node does not serve" },
+  { .words = "restart" },
+  { .words = "resume" },
+  { .words = "snapshot list" },
+  { .words = "status" },
+  { .words = "switchover" },
+  { .words = "take", .loss = LOSES_PEER "the other host is off" },
+  { .words = "verify --repair",
+    .loss = "The repair overwrites the other copy's blocks, so first check "
+            "which copy is right" },
+  { .words = "verify --stop" },
+  { .words = "verify" },
+  { .words = "witness recover",
+    .loss = LOSES_PEER "it cannot be brought back" },
+  { .words = "witness replace", .takes = TAKES_ANY_HOST },
+};
+
+/* Returns the command that TEXT begins with, or NULL. */
+static const struct command *
+find_command (const char *text)
+{
+  if (strncmp (text, PROGRAM, strlen (PROGRAM)) != 0)
+    return NULL;
   for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
-    if (strncmp (text, commands[i], strlen (commands[i])) == 0)
-      return strlen (commands[i]);
-  return 0;
+    if (strncmp (text + strlen (PROGRAM), commands[i].words,
+                 strlen (commands[i].words)) == 0)
+      return &commands[i];
+  return NULL;
+}
+
+/* Returns TEXT after its first word, if that is a blank and WORD. */
+static const char *
+skip_word (const char *text, const char *word)
+{
+  size_t length = strlen (word);
+
+  return text[0] == ' ' && strncmp (text + 1, word, length) == 0 &&
+      strchr (" ,;)\n", text[1 + length]) != NULL
+    ? text + 1 + length
+    : text;
+}
+
+/* Appends what the commands in REASON can lose.  "take" needs --fence for that.
+ */
+static void
+append_losses (const char *reason, char text[ADVICE_TEXT])
+{
+  for (const char *at = reason; *at != '\0'; at++) {
+    const struct command *command = find_command (at);
+
+    if (command != NULL && command->loss != NULL &&
+        (strcmp (command->words, "take") != 0 ||
+         strstr (at, "--fence") != NULL))
+      append_sentence (text, ADVICE_TEXT, command->loss);
+  }
 }
 
 const char *
 advice_complete (const char *reason, const char *volume, const char *host,
                  const char *peer, char text[ADVICE_TEXT])
 {
-  static const char placeholder[] = " VOLUME";
   size_t end = 0;
 
-  text[0] = '\0';
+  if (volume[0] == '\0' || strstr (reason, PROGRAM) == NULL)
+    return reason;
   for (const char *at = reason; *at != '\0' && end + 1 < ADVICE_TEXT;) {
-    size_t length = measure_command (at);
+    const struct command *command = find_command (at);
 
-    if (length == 0) {
+    if (command == NULL) {
       text[end++] = *at++;
       text[end] = '\0';
       continue;
     }
-    snprintf (text + end, ADVICE_TEXT - end, "%.*s %s", (int) length, at,
-              volume);
+    const char *placeholder = command->takes == TAKES_VOLUME ? "VOLUME"
+                                                             : "HOST";
+    const char *argument = command->takes == TAKES_VOLUME ? volume
+      : command->takes == TAKES_PEER && peer != NULL      ? peer
+                                                          : placeholder;
+
+    snprintf (text + end, ADVICE_TEXT - end, PROGRAM "%s %s", command->words,
+              argument);
     end = strlen (text);
-    at += length;
-    if (strncmp (at, placeholder, strlen (placeholder)) == 0)
-      at += strlen (placeholder);
+    at += strlen (PROGRAM) + strlen (command->words);
+    at = skip_word (skip_word (at, placeholder), argument);
   }
-  if (peer != NULL && strstr (text, "duetctl ") != NULL)
+  if (peer != NULL)
     snprintf (text + end, ADVICE_TEXT - end,
               " (this node is on %s, and its peer on %s)", host, peer);
+  append_losses (reason, text);
   return text;
 }

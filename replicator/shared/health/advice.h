@@ -85,12 +85,16 @@ const char *advice_sentence (const struct advice *step, char text[ADVICE_TEXT]);
  */
 void advice_append (char *text, size_t size, const struct advice *advice);
 
-/* Returns the REASON of a node in TEXT, with the name of its VOLUME in each
- * command.  Other hosts show it too, so it also says where "here" and "there"
- * are: on HOST, and on PEER, which may be NULL.
+/* Returns the REASON of a node or proxy, with the name of its VOLUME in each
+ * command, and with what these commands can lose.  Other hosts show it too, so
+ * it also says where "here" and "there" are: on HOST, and on PEER, which may be
+ * NULL.  The result is TEXT, or REASON if it has no command or VOLUME is "".
  */
 const char *advice_complete (const char *reason, const char *volume,
                              const char *host, const char *peer,
                              char text[ADVICE_TEXT]);
+/* The same without hosts, valid until the end of the enclosing block. */
+#define ADVICE_FOR(reason, volume) \
+  advice_complete (reason, volume, NULL, NULL, (char[ADVICE_TEXT]){ "" })
 
 #endif /* DUET_ADVICE_H */

@@ -62,7 +62,7 @@ struct view {
   const char *error; /* of the last connection */
   uint64_t interval_s, age_s, left_bytes;
   bool has_state, is_late, is_slow;
-  const char *warning;
+  const char *warning, *mirror;
 };
 
 static uint64_t
@@ -85,6 +85,7 @@ view_of (const struct files *files, struct mirror_report report,
                                                : report.interval_s,
     .has_state = volume.made != 0,
     .warning = report.warning != NULL ? report.warning : volume.warning,
+    .mirror = files->name,
   };
   uint64_t now = (uint64_t) time (NULL), sent = report.time;
   uint64_t received = report.received != 0 ? report.received : sent;
@@ -121,7 +122,7 @@ print_time (FILE *out, uint64_t seconds)
 
 /* Returns the reason why the volume has no newer state, or "". */
 static const char *
-reason_of (const struct view *view)
+reason_of (const struct view *view, char text[TEXT_MAX])
 {
   if (view->volume.is_deleted)
     return "the pair has deleted the volume";
@@ -133,8 +134,11 @@ reason_of (const struct view *view)
     return "";
   if (view->error[0] != '\0' || !view->is_late)
     return view->error;
-  return "no round succeeds: duetctl mirror sync NAME shows why, on the side "
-         "that connects";
+  snprintf (text, TEXT_MAX,
+            "no round succeeds: duetctl mirror sync %.100s shows why, on the "
+            "side that connects",
+            view->mirror);
+  return text;
 }
 
 static char *
@@ -142,7 +146,7 @@ describe (const struct view *view)
 {
   char text[TEXT_MAX] = "", size[VALUES_TEXT];
   FILE *out = fmemopen (text, sizeof text - 1, "w");
-  const char *reason = reason_of (view);
+  const char *reason = reason_of (view, (char[TEXT_MAX]){ "" });
 
   if (out == NULL)
     return lists_copy_text ("");
@@ -196,8 +200,8 @@ note_unreadable (struct files *files, const char *file)
   int error = access (path_of (files, file, path), R_OK) == 0 ? 0 : errno;
 
   snprintf (files->error, sizeof files->error,
-            "%.400s cannot be read: %s.  Run duetctl mirror add again", path,
-            error != 0 ? strerror (error) : "it is damaged");
+            "%.400s cannot be read: %s.  Run duetctl mirror add %.100s again",
+            path, error != 0 ? strerror (error) : "it is damaged", files->name);
 }
 
 /* Returns false if the mirror was removed. */

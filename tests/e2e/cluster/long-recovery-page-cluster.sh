@@ -208,7 +208,7 @@ at alpha 'systemctl start duet@disk'
 at beta 'systemctl start duet@disk'
 at alpha \
   'dd if=/var/lib/duet/disk.img of=/dev/null bs=1M conv=noerror iflag=direct'
-shows alpha 'promote --force on this node'
+shows alpha 'promote --force disk on this node'
 at alpha 'duetctl promote --force disk'
 succeeds beta wait diverged disk --timeout=60
 at beta 'duetctl discard disk' 'duetctl wait insync disk'

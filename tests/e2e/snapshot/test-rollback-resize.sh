@@ -51,7 +51,8 @@ h.pwrite(os.urandom(1 << 20), 40 << 30)'
 began=$(now_ms)
 rollback small
 echo "the rollback took $(($(now_ms) - began)) ms"
-safety=$(sed -n 's/^To undo that: duetctl snapshot rollback //p' "$dir/says")
+safety=$(awk '/^To undo that: duetctl snapshot rollback / { print $7 }' \
+           "$dir/says")
 grep -q 'has 16 MiB again' "$dir/says" || fail "$(cat "$dir/says")"
 has_size 16
 is_now "$dir/small.raw"

@@ -64,7 +64,8 @@ touch "$dir/go"
 wait "$client"
 
 rollback old || fail "$(cat "$dir/says")"
-safety=$(sed -n 's/^To undo that: duetctl snapshot rollback //p' "$dir/says")
+safety=$(awk '/^To undo that: duetctl snapshot rollback / { print $7 }' \
+           "$dir/says")
 is_now "$dir/old.raw"
 rollback "$safety" || fail "$(cat "$dir/says")"
 is_now "$dir/new.raw"
@@ -126,7 +127,8 @@ wait_for 10 '[ "$(node_status b .snapshots.rollback)" = old ]' ||
   fail 'b does not report the rollback'
 ctl_refused 'being rolled back to' a snapshot delete old
 rollback old || fail "$(cat "$dir/says")"
-safety=$(sed -n 's/^To undo that: duetctl snapshot rollback //p' "$dir/says")
+safety=$(awk '/^To undo that: duetctl snapshot rollback / { print $7 }' \
+           "$dir/says")
 is_now "$dir/old.raw"
 rollback "$safety" || fail "$(cat "$dir/says")"
 is_now "$dir/newest.raw"

@@ -238,10 +238,11 @@ check_idle (const char *name, const struct node_status *node, const char *via)
     return fail_with (
       false,
       "%s: its node waits for the other host.  Start that host.  "
-      "If it stays off, first run on the remaining one: duetctl "
-      "%s %s %s",
-      name, node->is_exclusive ? "take" : "promote", name,
-      node->is_exclusive ? "--fence" : "--force");
+      "If it stays off, first run on the remaining one: %s",
+      name,
+      ADVICE_FOR (node->is_exclusive ? "duetctl take VOLUME --fence"
+                                     : "duetctl promote --force VOLUME",
+                  name));
   return snapshot_is_of_return (node->snapshots.rollback) ||
     mirror_check_idle (name, via);
 }
