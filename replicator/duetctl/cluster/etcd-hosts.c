@@ -143,8 +143,8 @@ adopt_volume (const struct apply *apply, struct cluster_record *record,
       return fail_with (false,
                         "%s has its own %s=, so it could not move to another "
                         "host.  Remove that line, or copy the volume: duetctl "
-                        "create --from",
-                        path, fixed[i]);
+                        "create NEW --from=snapshot/NAME@%s",
+                        path, fixed[i], name);
   }
   struct cluster_entry entry = {
     .exists = true,

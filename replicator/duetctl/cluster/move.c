@@ -309,7 +309,7 @@ pause_link (struct move *move)
 
   if (!own.state.is_in_sync)
     return fail_with (false, "%s is no longer in sync: %s.", move->name,
-                      format_or_dash (own.reason_text));
+                      REASON_OF (&own));
   ask_until_accepted (move, false);
   AUTO (node_status, before) = ask_status_quietly (move->other_control);
 

@@ -275,11 +275,12 @@ start_units (const struct own *own)
     return false;
   /* A blank node without a peer would begin an empty volume. */
   if (has_node && is_single && !has_last_copy (own))
-    return fail_with (false,
-                      "%s: its last copy is missing on this host, or was never "
-                      "complete.  If duetctl list shows a superseded copy, "
-                      "import that with duetctl create --from.",
-                      own->name);
+    return fail_with (
+      false,
+      "%s: its last copy is missing on this host, or was never "
+      "complete.  If duetctl list shows a superseded copy, "
+      "import that with duetctl create NEW --from=FILE --format=raw.",
+      own->name);
   if (units_start (own->name) != EXIT_OK)
     return false;
   restart_end (own->name);

@@ -65,7 +65,7 @@ await_server (const char *name, bool doubts_peer, struct node_status *status)
     if (waited_ms > SERVE_MS)
       return fail_with (
         false, "%s: no host serves this volume: %s.  See: duetctl list", name,
-        status->exists ? status->reason_text : "its nodes do not answer");
+        status->exists ? REASON_OF (status) : "its nodes do not answer");
   }
 }
 

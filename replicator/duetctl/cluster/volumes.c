@@ -459,7 +459,7 @@ start_volume (struct cluster *cluster, const struct work *work)
 
   if (!await_usable (&node))
     return fail_with (false, "%s: its nodes do not serve: %s.", request->name,
-                      format_or_dash (status.reason_text));
+                      REASON_OF (&status));
   create_use_once (request->name);
   return true;
 }
@@ -548,9 +548,11 @@ cluster_change_volume (const struct volume_request *request)
   struct work work = { .request = request };
 
   if (request->peer_via == NULL)
-    return fail_with (EXIT_USAGE,
-                      "--peer-via=none: in a cluster, this command is for all "
-                      "hosts.  To take a copy from one host: duetctl move");
+    return fail_with (
+      EXIT_USAGE,
+      "--peer-via=none: in a cluster, this command is for all "
+      "hosts.  To take a copy from one host: duetctl move %s --from=HOST",
+      request->name);
   if (request->size != NULL && !create_check_request (request))
     return EXIT_USAGE;
   CLEANUP_CLOSE int gate = lock_share_gate ();

@@ -132,7 +132,8 @@ run_health (const struct command_line *line)
   if (line->socket != NULL)
     return fail_with (SEVERITY_UNKNOWN,
                       "health judges all volumes, and takes no socket.  For "
-                      "one node, run duetctl status.");
+                      "one node, run duetctl status -s %s.",
+                      line->socket);
   if (!check_this_host (&overview.sources, &volumes,
                         !is_given (line, OPTION_SECOND)))
     return SEVERITY_UNKNOWN;

@@ -125,9 +125,8 @@ gate_explain (enum gate_answer answer)
     [GATE_LAST_SNAPSHOT] =
       "this host has the only copy of a snapshot.  Let the peer receive it, "
       "or delete it",
-    [GATE_LAST_BLOCKS] =
-      "the other copy has blocks that cannot be read.  Repair them: duetctl "
-      "verify",
+    [GATE_LAST_BLOCKS] = "the other copy has blocks that cannot be read.  "
+                         "Repair them: duetctl verify VOLUME",
     [GATE_NOT_IN_SYNC] = "its copies are not in sync.  Wait for the resync",
     [GATE_MOVING] =
       "one of its copies is being moved.  Wait until the move has ended",

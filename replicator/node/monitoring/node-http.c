@@ -348,7 +348,7 @@ on_metrics (struct node_http *node, const struct http_request *request,
     put_requests (m, &status, histograms);
     put_disk_and_link (m, &status, histograms);
     metrics_counter (m, "duet_events_total",
-                     "Events since the start, see duetctl events.",
+                     "Events since the start, as shown by duetctl events.",
                      status.events);
     metrics_process (m);
   }

@@ -148,7 +148,7 @@ add_status (const struct query *query)
   const struct node_status *node = &row->status;
   bool has_peer = conf->node_count == CONF_NODES;
   CLEANUP_FINDINGS struct findings before = node_findings_list (node);
-  char buffer[ADVICE_TEXT];
+  char buffer[ADVICE_TEXT], other[ADVICE_TEXT];
   const char *reason = advice_complete (
     node->reason_text, row->name, conf->nodes[query->me].name,
     has_peer ? conf->nodes[1 - query->me].name : NULL, buffer);
@@ -158,6 +158,8 @@ add_status (const struct query *query)
 
     if (strcmp (one->text, node->reason_text) == 0)
       complete.text = reason;
+    else if (one->subject[0] == '\0')
+      complete.text = advice_complete (one->text, row->name, NULL, NULL, other);
     findings_add (&row->facts.findings, &complete, "");
   }
   lists_set_text (&row->facts.state_name, node->state_name);
