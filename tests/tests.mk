@@ -69,7 +69,7 @@ $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
 $(BUILD)/tests/check-linear $(BUILD)/tests/check-linear-random: \
     $(call checkobj,$(LINEAR_SRC))
 $(BUILD)/tests/tool-history: $(call obj,$(LINEAR_SRC))
-$(BUILD)/tests/tool-import: $(BUILD)/libduetctl.a
+$(BUILD)/tests/tool-import $(BUILD)/tests/tool-parse: $(BUILD)/libduetctl.a
 
 $(TOOLS): $(BUILD)/tests/%: $(BUILD)/obj/tests/tools/%.o $(BUILD)/libduet.a
 	@mkdir -p $(@D)

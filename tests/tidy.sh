@@ -219,7 +219,7 @@ queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
 # Imported files that are exempt are not checked.  Each pattern has its own
 # call, because modules in different folders have the same names.
 for pattern in '^(bench|docs)/' '^tests/daily/' \
-    '/(missing-files|layers|prefixes)\.py'; do
+    '/(missing-files|layers|prefixes|suggestions)\.py'; do
   mapfile -t typed < <(printf '%s\n' "${new_python[@]}" | grep -E "$pattern")
   [ ${#typed[@]} -eq 0 ] || complain_lines < <(
     mypy --strict --follow-imports=skip --no-error-summary \
