@@ -47,7 +47,7 @@ all_agree ()
   mv "$dir/says" "$dir/health"
   get "$1" 17099/cluster.json | jq ".causes | $keys" |
     diff - <(jq ".problems | $keys" "$dir/health") || fail "the page of $1"
-  get "$1" 7180/host.json | jq ".problems | $keys" |
+  get "$1" 7181/host.json | jq ".problems | $keys" |
     diff - <(jq ".problems | $keys" "$dir/health") || fail "the node on $1"
   succeeds "$1" list
   while read -r text; do
@@ -70,10 +70,10 @@ reads_the_world ()
 start_blank_hosts alpha beta gamma
 is_unknown 'no setup' alpha health
 succeeds alpha setup root@beta --yes
+succeeds alpha set http=127.0.0.1:7180 --yes
 for name in vm1 vm2; do
   succeeds alpha create $name 8M
 done
-succeeds alpha set vm2 http=127.0.0.1:7180 --yes
 does alpha vm1 'write -P 1 0 1M'
 
 echo 'A failure of the command is never OK'

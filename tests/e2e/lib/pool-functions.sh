@@ -133,7 +133,7 @@ replace_dead_disk ()
   [ "$(grep -c "^warning: pool $pool on beta: " "$dir/says")" = 1 ] ||
     fail "$(cat "$dir/says")"
   succeeds beta monitor
-  jq -e '[.monitor.value.problems[].kind] == ["pool failed"]' \
+  jq -e '.monitor.value | [.causes, .findings[].kind] == [1, "pool failed"]' \
     "$(root_of beta)/run/duet-world.json" ||
     fail "$(cat "$(root_of beta)/run/duet-world.json")"
 
