@@ -55,7 +55,7 @@ show_event (const struct node_event *event, bool json)
           event->what);
   if (strcmp (event->what, "state") == 0)
     printf ("%s: ", event->state);
-  printf ("%s\n", event->text);
+  printf ("%s\n", ADVICE_FOR (event->text, complain_volume_name ()));
 }
 
 static void

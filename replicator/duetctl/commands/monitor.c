@@ -87,7 +87,7 @@ show_problems (const struct verdict *verdict)
   verdict_foreach (problem, verdict) {
     const struct finding *one = problem->finding;
 
-    if (problem->excuse != NULL || problem->source == SOURCE_EXPECTED)
+    if (problem->excuse != NULL || problem->source != SOURCE_HERE)
       continue;
     printf ("%s: %s: %s\n", one->kind, one->subject, one->text);
     is_well = false;

@@ -194,10 +194,8 @@ ask_check_answer (struct node_result result)
     return result.exists ? EXIT_OK : EXIT_UNREACHABLE;
   if (allows_role_change && result.reason == REASON_NOT_PRIMARY)
     return ASK_NOT_PRIMARY;
-  /* A socket would be wrong in a command for the peer. */
-  const char *volume = complain_volume ()[0] != '-' ? complain_volume () : "";
-
-  complain ("the node says: %s", ADVICE_FOR (result.error, volume));
+  complain ("the node says: %s",
+            ADVICE_FOR (result.error, complain_volume_name ()));
   return result.is_undecided
     ? fail_with (EXIT_TIMEOUT,
                  "the command has begun, and its result is unknown.")

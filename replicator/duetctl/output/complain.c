@@ -54,6 +54,12 @@ complain_volume (void)
   return subject != NULL ? subject : chosen;
 }
 
+const char *
+complain_volume_name (void)
+{
+  return complain_volume ()[0] != '-' ? complain_volume () : "";
+}
+
 void
 complain_silence (bool on)
 {

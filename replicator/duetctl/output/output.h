@@ -52,6 +52,8 @@ void complain_about (const char *volume);
 void complain_choose_volume (const char *volume, const char *socket);
 /* Returns the words that select this volume in a suggested command. */
 const char *complain_volume (void);
+/* The same, but "" for a socket, which is wrong in a command for the peer. */
+const char *complain_volume_name (void);
 /* Between a call with true and its call with false, messages are dropped, or
  * collected.  These pairs of calls nest, and the innermost one decides.
  */

@@ -55,7 +55,7 @@ succeeds beta list
 says "^vm .*does not run: $why beta"
 succeeds beta monitor
 says "^node down: vm: .*$why beta"
-says "^unreadable: /var/lib/duet: $why beta"
+says "^unreadable: beta:/var/lib/duet: $why beta"
 succeeds beta pool
 says '- *- */var/lib/duet (not mounted)'
 refused_at 1 "$why beta" alpha create new 16M

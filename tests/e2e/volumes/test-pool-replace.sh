@@ -102,7 +102,8 @@ succeeds alpha delete emptied --data --yes
 echo 'Both hosts get a new disk'
 succeeds alpha rename vm2 renamed
 for host in alpha beta; do
-  on_machine $host sh -ec 'systemctl stop "duet@*"
+  # A check of the pool that is running would keep it busy.
+  on_machine $host sh -ec 'systemctl stop "duet@*" "duet-pool-check.*"
     mount --mkdir --bind /var/lib/duet /old; umount /var/lib/duet'
   mount_pool $host /var/lib/duet 64
   on_machine $host systemctl start duet@renamed
