@@ -15,12 +15,8 @@ static void
 put_verdict (struct metrics *m, const struct world *world,
              const struct verdict *verdict)
 {
-  uint64_t count = 0;
-
-  verdict_foreach (problem, verdict)
-    count += problem->excuse == NULL;
   metrics_gauge (m, "duet_cluster_problems",
-                 "Problems of all hosts and volumes.", count);
+                 "Problems that duetctl health shows.", verdict->cause_count);
   metrics_gauge (m, "duet_cluster_health", "The exit status of duetctl health.",
                  verdict->status);
   metrics_family (m, METRICS_GAUGE, "duet_cluster_problem",

@@ -59,7 +59,7 @@ expect_mail (const char *wanted)
     if (alert_is_open (alert))
       g_string_append_printf (text, "%s %s;", alert->kind, alert->subject);
   ck_assert_str_eq (text->str, wanted);
-  alerts_record_mail (&alerts, true);
+  alerts_record_mail (&alerts, MAIL_SENT);
 }
 
 START_TEST (a_maintenance_causes_no_mail_and_resolves_nothing)
@@ -100,6 +100,35 @@ START_TEST (a_problem_that_cannot_be_checked_is_not_resolved)
 }
 END_TEST
 
+/* The sender may have been the host that was down. */
+START_TEST (a_host_mails_the_end_of_what_it_has_mailed)
+{
+  struct verdict verdict;
+
+  findings_note (&volume.findings, FINDING_DEGRADED, "text");
+  for (int run = 0; run < 2; run++) {
+    verdict = verdict_of (&world);
+    alerts_update (&alerts, &verdict, &world, 1, 0);
+    verdict_free (&verdict);
+    ck_assert (alerts_need_mail (&alerts, 1, 0));
+    ck_assert_int_eq (alerts_owe_mail (&alerts), run == 1 && _i == MAIL_SENT);
+    alerts_record_mail (&alerts, (enum mail_result) _i);
+    findings_free (&volume.findings);
+  }
+  ck_assert (!alerts_owe_mail (&alerts));
+}
+END_TEST
+
+START_TEST (a_disabled_node_ends_its_problem)
+{
+  volume.is_checked = false;
+  findings_note (&volume.findings, FINDING_NODE_STOPPED, "vm");
+  expect_mail ("node down vm;");
+  volume.is_disabled = true;
+  expect_mail ("");
+}
+END_TEST
+
 int
 main (void)
 {
@@ -111,6 +140,9 @@ main (void)
   tcase_add_test (tests,
                   the_other_host_of_a_pair_mails_what_concerns_only_itself);
   tcase_add_test (tests, a_problem_that_cannot_be_checked_is_not_resolved);
+  tcase_add_loop_test (tests, a_host_mails_the_end_of_what_it_has_mailed,
+                       MAIL_SENT, MAIL_OMITTED + 1);
+  tcase_add_test (tests, a_disabled_node_ends_its_problem);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -133,7 +133,8 @@ END_TEST
 static struct overview
 overview_with (const char *view, const char *rows)
 {
-  static const char text[] = "node=alpha 192.0.2.1\nnode=beta 192.0.2.2\n";
+  static const char text[] = "node=alpha 192.0.2.1\nnode=beta 192.0.2.2\n"
+                             "etcd-prefix=" CLUSTER_PREFIX "\n";
   struct overview overview = overview_begin ();
 
   setenv ("DUET_NODE", "alpha", 1);
@@ -156,7 +157,7 @@ START_TEST (only_lasting_problems_come_from_the_monitors)
     "[{'kind': 'node down', 'subject': 'beta', 'text': 'c'}, {'kind': "
     "'not verified', 'subject': 'vm', 'text': 'd'}]");
 
-  schema_parse (AS (findings, &overview.sources.findings), monitor);
+  schema_parse (AS (findings, &overview.sources.monitor.findings), monitor);
   world_parse (&overview.world, &overview.sources);
   overview.verdict = verdict_of (&overview.world);
   json_auto_t *json = schema_render (

@@ -384,6 +384,42 @@ START_TEST (each_cause_is_named_once)
 }
 END_TEST
 
+START_TEST (a_link_is_the_cause_if_both_nodes_run_without_it)
+{
+  make_world ("yyy", "snyy");
+  add_finding (PROBLEM_DEGRADED, "vm1");
+  volumes[0].copies[0].lacks_link = true;
+  expect ("degraded vm1;");
+  volumes[0].copies[1].lacks_link = true;
+  add_finding (PROBLEM_ETCD, "beta");
+  expect ("link down alpha and beta+vm1+beta;");
+  /* Another volume of these hosts has its link. */
+  volumes[1].copies[1].host = BETA;
+  volumes[1].is_healthy = true;
+  expect ("degraded vm1;etcd down beta;");
+}
+END_TEST
+
+START_TEST (nodes_that_have_just_started_need_no_link)
+{
+  make_world ("yyy", "snyy");
+  volumes[0].copies[0].lacks_link = volumes[0].copies[1].lacks_link = true;
+  add_finding (PROBLEM_DEGRADED, "vm1");
+  add_job (JOB_RESTART, "vm1", "beta");
+  expect ("");
+}
+END_TEST
+
+START_TEST (a_disabled_node_hides_no_stop)
+{
+  make_world ("yyy", "nnyy");
+  volumes[0].is_disabled = true;
+  add_finding (PROBLEM_DOWN, "vm1");
+  expect ("stopped vm1;");
+  ck_assert_int_eq (verdict.causes[0]->source, SOURCE_EXPECTED);
+}
+END_TEST
+
 /* The reports do not have the failure yet, or no longer. */
 START_TEST (only_a_fresh_check_of_a_pool_is_newer_than_the_reports)
 {
@@ -617,6 +653,9 @@ main (void)
   tcase_add_test (tests,
                   the_rebuilds_of_a_lost_host_are_one_problem_and_one_note);
   tcase_add_test (tests, another_release_is_a_note);
+  tcase_add_test (tests, a_link_is_the_cause_if_both_nodes_run_without_it);
+  tcase_add_test (tests, nodes_that_have_just_started_need_no_link);
+  tcase_add_test (tests, a_disabled_node_hides_no_stop);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

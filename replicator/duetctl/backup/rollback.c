@@ -458,6 +458,7 @@ rollback_finish (const char *volume)
 
   if (lock == -1)
     return EXIT_REFUSED;
+  complain_choose_volume (volume, NULL);
   if (has_task && is_volume (volume))
     socket = (location.is_here ? find_future_node : find_node) (volume, name);
   if (socket != NULL)

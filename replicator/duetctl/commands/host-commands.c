@@ -8,6 +8,7 @@
 #include "duetctl/cluster/catch-up.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
+#include "duetctl/monitor/all-hosts.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/maintenance.h"
 #include "duetctl/host/notice.h"
@@ -16,7 +17,6 @@
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/cluster/host-change.h"
-#include "health/overview.h"
 #include "duetctl/cluster/members.h"
 #include "duetctl/cluster/queue.h"
 #include "duetctl/cluster/spares.h"
@@ -285,40 +285,69 @@ run_second (const struct command_line *line)
 
 /* ----------------------------------------------------------------- the user */
 
+/* Returns the hosts of the record, or without one those of pair.conf.  The
+ * world says which of them are silent.
+ */
+static struct view_hosts
+list_cluster_hosts (const struct cluster *cluster, const struct world *world)
+{
+  struct view_hosts list = report_hosts (cluster);
+
+  vector_foreach (host, list) {
+    host->knows_member = true;
+    host->is_member = etcd_hosts_is_member (cluster, host->id);
+  }
+  for (size_t i = 0; i < world->host_count; i++) {
+    const struct world_host *tested = &world->hosts[i];
+
+    if (!cluster->record.exists)
+      vector_add (&list,
+                  (struct world_host){ .name = lists_copy_text (tested->name),
+                                       .state = lists_copy_text ("up") });
+    vector_foreach (host, list)
+      if (tested->is_silent && names_is_host (host->name, tested->name))
+        lists_set_text (&host->state, "away");
+  }
+  return list;
+}
+
 int
 run_host (const struct command_line *line)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
 
   if (is_given (line, OPTION_SCHEDULED))
     return run_scheduled ();
   if (is_given (line, OPTION_SECOND))
     return run_second (line);
-  if (!cluster_open (&cluster))
-    return cluster.etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
-  AUTO (view_hosts, list) = report_hosts (&cluster);
-  struct silent_hosts silent = silent_hosts_find (cluster.pair);
+  bool is_open = cluster_open (&cluster);
 
-  vector_foreach (host, list) {
-    const struct conf_node *node = calls_node (&cluster, host->id);
+  if (!is_open && cluster.etcd == NULL)
+    return EXIT_REFUSED;
+  if (!is_open && (cluster.record.exists || is_given (line, OPTION_JSON)))
+    return EXIT_UNREACHABLE;
+  overview.sources.pair = volume_read_conf (PAIR_NAME);
+  world_parse_load (&overview.sources);
+  all_hosts_test (&overview.sources);
+  overview_judge (&overview);
+  AUTO (view_hosts, list) = list_cluster_hosts (&cluster, &overview.world);
 
-    if (node != NULL && silent_hosts_have (&silent, node->name))
-      lists_set_text (&host->state, "away");
-    host->knows_member = true;
-    host->is_member = etcd_hosts_is_member (&cluster, host->id);
-  }
   if (!commands_needs_text (line, true, AS (view_hosts, &list)))
     return EXIT_OK;
   AUTO (table, table) = table_new ("HOST,STATE,COPIES,ETCD");
 
   vector_foreach (host, list)
-    table_add_row (&table,
-                   WORDS (host->name, host->state,
-                          files_text ("%" PRIu64, host->copies),
-                          host->is_member ? "member" : "-"));
+    table_add_row (
+      &table,
+      WORDS (host->name, host->state,
+             host->has_copies ? files_text ("%" PRIu64, host->copies) : "?",
+             !host->knows_member ? "?"
+               : host->is_member ? "member"
+                                 : "-"));
   table_print (stdout, table, "llrl", 0);
   maintenance_print (&cluster.record.maintenance);
-  return EXIT_OK;
+  return is_open ? EXIT_OK : EXIT_UNREACHABLE;
 }
 
 static bool

@@ -13,14 +13,25 @@
 #include "duetctl/status/status.h"
 #include "duetctl/cluster/cluster.h"
 
-/* The column has only the kind of a lesser problem.  Its text follows below. */
-static const char *
-problem_text (const struct volume_row *row, const struct problem *worst)
+/* The column has only the kind of a lesser problem.  Its text follows below.
+ * What explains a missing copy is in brackets.
+ */
+static void
+add_problem (struct strings *cells, const struct volume_row *row,
+             const struct verdict_state *state)
 {
-  if (worst == NULL)
-    return row->facts.findings.first != NULL ? row->facts.findings.first->kind
-                                             : "-";
-  return row->facts.is_healthy ? worst->finding->kind : worst->finding->text;
+  const struct finding *worst = state->worst != NULL
+    ? state->worst->finding
+    : row->facts.findings.first;
+
+  if (worst != NULL)
+    table_add (cells, "%s",
+               state->worst != NULL && !row->facts.is_healthy ? worst->text
+                                                              : worst->kind);
+  else if (strcmp (state->name, VERDICT_HEALTHY) != 0)
+    table_add (cells, "(%s)", state->name);
+  else
+    table_add (cells, "-");
 }
 
 static void
@@ -30,15 +41,15 @@ add_size (struct strings *cells, bool is_known, uint64_t bytes)
 }
 
 static void
-add_volume (struct table *table, const struct volume_row *row,
-            const char *state, const struct problem *worst)
+add_volume (struct table *table, const struct volume_row *row, const char *name,
+            const struct verdict_state *state)
 {
   struct strings *cells = table_new_row (table);
   const struct strings hosts = row->placement.hosts;
   char holder[HOLDER_TEXT];
 
   table_add (cells, "%s", row->name);
-  table_add (cells, "%s", format_or_dash (state));
+  table_add (cells, "%s", format_or_dash (name));
   add_size (cells, row->facts.has_size, row->facts.size_bytes);
   add_size (cells, row->facts.has_used, row->facts.used_bytes);
   if (row->placement.exists) {
@@ -54,7 +65,7 @@ add_volume (struct table *table, const struct volume_row *row,
   else
     table_add (cells, "%s", format_or_dash (row->facts.served_by));
   table_add (cells, "%s", format_holder (row->facts.holder, holder));
-  table_add (cells, "%s", problem_text (row, worst));
+  add_problem (cells, row, state);
 }
 
 /* In a cluster, a node's role says little, and most volumes have none here. */
@@ -69,7 +80,7 @@ show_volumes (const struct overview *overview)
     add_volume (&table, &rows->at[i],
                 overview->world.is_cluster ? overview->verdict.states[i].name
                                            : rows->at[i].facts.state_name,
-                overview->verdict.states[i].worst);
+                &overview->verdict.states[i]);
   table_print (stdout, table, "llrrllll", 0);
 }
 
@@ -83,7 +94,7 @@ is_in_table (const struct overview *overview, const struct problem *cause)
   return false;
 }
 
-/* Prints the causes and the notes that "duetctl health" has. */
+/* Prints the causes that "duetctl health" names. */
 static void
 show_causes (const struct overview *overview)
 {
@@ -94,8 +105,6 @@ show_causes (const struct overview *overview)
       printf ("%s: %s: %s\n", verdict_severity_name (cause->severity),
               cause->finding->subject, cause->finding->text);
   }
-  for (size_t i = 0; i < overview->verdict.note_count; i++)
-    printf ("note: %s\n", overview->verdict.notes[i]);
 }
 
 /* Prints one warning for all volumes that it applies to. */
@@ -111,9 +120,8 @@ show_exposure_warning (const struct volumes *volumes)
     printf (": %s\n", LIST_EXPOSURE_WARNING);
 }
 
-/* Programs poll the JSON, so it waits for no host that may be down. */
 static int
-list_volumes (const char *peer_via, bool json)
+list_volumes (const char *peer_via, bool json, bool tests_hosts)
 {
   CLEANUP_OVERVIEW struct overview overview = overview_begin ();
   struct world_sources *sources = &overview.sources;
@@ -121,8 +129,9 @@ list_volumes (const char *peer_via, bool json)
 
   if (!volumes_list (&volumes))
     return EXIT_REFUSED;
-  sources->pair = volume_read_conf (PAIR_NAME);
-  if (!json)
+  /* pair.conf is optional. */
+  sources->pair = is_volume (PAIR_NAME) ? conf_files_read_pair () : NULL;
+  if (tests_hosts)
     all_hosts_test (sources);
   all_hosts_check (sources, &volumes);
   all_hosts_judge (&overview, &volumes, json ? NULL : peer_via);
@@ -147,13 +156,18 @@ int
 run_list (const struct command_line *line)
 {
   bool json = is_given (line, OPTION_JSON);
-  const char *peer_via = !json || is_given (line, OPTION_PEER_VIA)
+  bool is_chosen = is_given (line, OPTION_PEER_VIA);
+  /* Programs poll the JSON, so it waits for the other host only on request.
+   * Only root has a login there.
+   */
+  const char *peer_via = is_chosen || (!json && geteuid () == 0)
     ? line->peer_via
     : NULL;
 
   /* The survey of another host needs only the copies. */
   if (is_given (line, OPTION_SECOND))
     return list_copies (line);
-  return is_given (line, OPTION_HOSTS) ? list_hosts (line->peer_via, json)
-                                       : list_volumes (peer_via, json);
+  return is_given (line, OPTION_HOSTS)
+    ? list_hosts (line->peer_via, json)
+    : list_volumes (peer_via, json, !json && (!is_chosen || peer_via != NULL));
 }

@@ -35,13 +35,15 @@ report (const struct run *run)
     return EXIT_OK;
   alerts->mail_ms = run->now_ms;
   /* Each host of a cluster keeps all alerts, so any can send the next mail. */
-  bool sent = !run->settings->mails ||
-    run->overview->sources.view.mails_elsewhere ||
-    mail_send_alerts (run->settings, alerts);
+  enum mail_result result = MAIL_OMITTED;
 
-  alerts_record_mail (alerts, sent);
+  if (run->settings->mails &&
+      (!run->overview->sources.view.mails_elsewhere ||
+       alerts_owe_mail (alerts)))
+    result = mail_send_alerts (run->settings, alerts) ? MAIL_SENT : MAIL_FAILED;
+  alerts_record_mail (alerts, result);
   alerts_save (alerts, MONITOR_FOLDER);
-  return sent ? EXIT_OK : EXIT_UNREACHABLE;
+  return result != MAIL_FAILED ? EXIT_OK : EXIT_UNREACHABLE;
 }
 
 static void
@@ -79,15 +81,24 @@ is_verdict_due (const struct run *run, const struct findings *before)
     judged_ms == 0 || run->now_ms - judged_ms >= INTERVAL_MS;
 }
 
+static bool
+is_seen_here (const struct overview *overview, const struct problem *problem)
+{
+  findings_foreach (one, &overview->sources.findings)
+    if (verdict_find_own (&overview->verdict, &overview->world, one) == problem)
+      return true;
+  return problem->source == SOURCE_HERE;
+}
+
 static void
-show_problems (const struct verdict *verdict)
+show_problems (const struct overview *overview)
 {
   bool is_well = true;
 
-  verdict_foreach (problem, verdict) {
+  verdict_foreach (problem, &overview->verdict) {
     const struct finding *one = problem->finding;
 
-    if (problem->excuse != NULL || problem->source != SOURCE_HERE)
+    if (problem->excuse != NULL || !is_seen_here (overview, problem))
       continue;
     printf ("%s: %s: %s\n", one->kind, one->subject, one->text);
     is_well = false;
@@ -168,7 +179,7 @@ check_host (const struct settings *settings)
                      pair_view_login (overview.sources.pair));
     pair_view_keep_answer (&overview.sources);
   }
-  show_problems (&overview.verdict);
+  show_problems (&overview);
   publish (&run);
   pair_view_publish (&overview.sources, &volumes);
   update_alerts (&run, &before);

@@ -76,7 +76,8 @@ can_check (const struct world *world, const struct alert *alert)
 
     if (strcmp (volume->name, alert->subject) != 0)
       continue;
-    if (volume->findings.first == NULL || volume->is_elsewhere)
+    if (volume->findings.first == NULL || volume->is_elsewhere ||
+        volume->is_disabled)
       return true;
     return has_kind (alert, PROBLEM_DIVERGED) || has_kind (alert, PROBLEM_PATH)
       ? volume->is_connected
@@ -127,7 +128,7 @@ note_verdict (struct alerts *alerts, const struct verdict *verdict,
                                             problem->finding->subject);
 
     if (alert != NULL && alert->is_listed &&
-        problem->source != SOURCE_EXPECTED && problem->source != SOURCE_RETURN)
+        problem->source != SOURCE_EXPECTED && problem->source != SOURCE_CAUSE)
       on_found (alerts, problem, now_ms);
   }
 }
@@ -212,9 +213,20 @@ alerts_need_mail (const struct alerts *alerts, int64_t now_ms, int64_t delay_ms)
   return false;
 }
 
-void
-alerts_record_mail (struct alerts *alerts, bool sent)
+bool
+alerts_owe_mail (const struct alerts *alerts)
 {
+  alerts_foreach (alert, alerts)
+    if (alert_is_resolved (alert) && alert->was_mailed_here)
+      return true;
+  return false;
+}
+
+void
+alerts_record_mail (struct alerts *alerts, enum mail_result result)
+{
+  bool sent = result != MAIL_FAILED;
+
   alerts_foreach (alert, alerts) {
     bool is_open = alert_is_open (alert);
 
@@ -222,6 +234,9 @@ alerts_record_mail (struct alerts *alerts, bool sent)
       alert->phase = ALERT_REPORTED;
       alert->mails++;
     }
+    if (sent)
+      alert->was_mailed_here = is_open &&
+        (alert->was_mailed_here || result == MAIL_SENT);
     /* A problem that ends before sendmail works is reported as resolved. */
     if (sent || is_open)
       alert->is_listed = is_open;

@@ -12,6 +12,9 @@
 /* The values are stored. */
 enum alert_phase { ALERT_NEW, ALERT_REPORTED, ALERT_GONE };
 
+/* A mail is omitted if the mails are off, or if another host sends them. */
+enum mail_result { MAIL_FAILED, MAIL_SENT, MAIL_OMITTED };
+
 struct alert {
   const char *key; /* "KIND: SUBJECT" */
   const char *kind, *subject, *text;
@@ -25,6 +28,7 @@ struct alert {
    * listed it as resolved since.
    */
   bool is_listed;
+  bool was_mailed_here; /* this host has sent such a mail */
 };
 
 VECTOR (alert_list, struct alert);
@@ -55,8 +59,12 @@ bool alerts_need_mail (const struct alerts *alerts, int64_t now_ms,
 /* Does the next mail list ALERT as a problem, or as resolved? */
 bool alert_is_open (const struct alert *alert);
 bool alert_is_resolved (const struct alert *alert);
-/* Call this after each attempt to send a mail. */
-void alerts_record_mail (struct alerts *alerts, bool sent);
+/* Has a problem ended that this host has mailed?  The present sender of the
+ * cluster may never have known it, as when it was down itself.
+ */
+bool alerts_owe_mail (const struct alerts *alerts);
+/* Call this after each mail that was due. */
+void alerts_record_mail (struct alerts *alerts, enum mail_result result);
 
 /* ------------------------------------------------------------------ state.c */
 

@@ -218,22 +218,18 @@ host_check_is_disabled (const struct volume *volume)
   return stopped && run_limited (words, RUN_SILENT, SYSTEMCTL_MS) == 1;
 }
 
-/* Does the administrator expect the FINDINGS of VOLUME?  The mail ignores
- * running commands: it has its own delay, and must report one that hangs.
+/* Does a running command explain that VOLUME lacks a copy?  The mail ignores
+ * that: it has its own delay, and must report a command that hangs.
  */
 static bool
-is_expected (const struct search *search, const struct volume *volume,
-             const struct findings *findings)
+is_worked_on (const struct search *search, const struct volume *volume,
+              const struct findings *findings)
 {
-  bool is_down = findings_find (findings, PROBLEM_DOWN, NULL) != NULL;
-
-  if (!is_down && findings_find (findings, PROBLEM_DEGRADED, NULL) == NULL)
-    return false;
-  if (search->previous == NULL &&
-      (lists_has_text (search->was_locked, volume->name) ||
-       task_is_locked (volume->name)))
-    return true;
-  return is_down && host_check_is_disabled (volume);
+  return search->previous == NULL &&
+    (findings_find (findings, PROBLEM_DOWN, NULL) != NULL ||
+     findings_find (findings, PROBLEM_DEGRADED, NULL) != NULL) &&
+    (lists_has_text (search->was_locked, volume->name) ||
+     task_is_locked (volume->name));
 }
 
 /* A running node needs these files only at its next start. */
@@ -250,45 +246,46 @@ check_key_files (struct search *search, const struct volume_conf *conf)
   }
 }
 
-/* Returns the findings that count for the volume of ROW. */
-static struct findings
-judge_row (const struct search *search, const struct volume *volume,
-           const struct volume_row *row, bool *is_wanted)
+/* No command explains these, and the clients may use the other host's node. */
+static void
+keep_harm (struct findings *findings)
 {
-  const struct findings *all = &row->facts.findings;
-  const struct finding *stall = findings_find (all, PROBLEM_STALLED, NULL);
-  const struct finding *unstored = findings_find (all, PROBLEM_UNSTORED, NULL);
-  const char *why = row->facts.problem;
-  struct findings findings = { NULL };
+  static const char *const kinds[] = { PROBLEM_STALLED, PROBLEM_UNSTORED,
+                                       PROBLEM_UNREADABLE, PROBLEM_DIFFERENT };
+  struct findings kept = { NULL };
 
-  if ((*is_wanted = is_expected (search, volume, all))) {
-    /* The clients of this host may still use the other host's node. */
-    if (stall != NULL)
-      findings_add (&findings, stall, "");
-    if (unstored != NULL)
-      findings_add (&findings, unstored, "");
-    return findings;
-  }
-  findings_add_all (&findings, all, "");
-  /* A state that should be brief causes a mail if it lasts. */
-  if (search->previous != NULL && all->first == NULL && why != NULL)
-    findings_note (&findings, FINDING_DEGRADED, why);
-  check_verify (&findings, volume, &row->status);
-  return findings;
+  for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+    if (findings_find (findings, kinds[i], NULL) != NULL)
+      findings_add (&kept, findings_find (findings, kinds[i], NULL), "");
+  findings_free (findings);
+  *findings = kept;
 }
 
 static void
 check_volume (struct search *search, const struct volume *volume,
               struct volume_row *row)
 {
-  bool is_wanted;
-  struct findings own = judge_row (search, volume, row, &is_wanted);
+  struct findings *own = &row->facts.findings;
+  bool is_busy = is_worked_on (search, volume, own);
   char host[CONF_HOST];
 
-  findings_free (&row->facts.findings);
-  row->facts.findings = own;
-  findings_add_all (search->findings, &own, volume->name);
-  if (is_wanted || volume->conf == NULL ||
+  row->is_disabled = !is_busy &&
+    findings_find (own, PROBLEM_DOWN, NULL) != NULL &&
+    host_check_is_disabled (volume);
+  if (is_busy)
+    keep_harm (own);
+  else {
+    /* A state that should be brief causes a mail if it lasts. */
+    if (search->previous != NULL && own->first == NULL &&
+        row->facts.problem != NULL)
+      findings_note (own, FINDING_DEGRADED, row->facts.problem);
+    check_verify (own, volume, &row->status);
+  }
+  /* A host of 0.8 would mail that a disabled node is down. */
+  findings_foreach (one, own)
+    if (!row->is_disabled || strcmp (one->kind, PROBLEM_DOWN) != 0)
+      findings_add (search->findings, one, volume->name);
+  if (is_busy || row->is_disabled || volume->conf == NULL ||
       conf_this_node (volume->conf, host) == -1)
     return;
   check_key_files (search, volume->conf);
@@ -301,7 +298,7 @@ check_volume (struct search *search, const struct volume *volume,
 /* ---------------------------------------------------------------- the host */
 
 /* Finds the commands that are not complete on both hosts.  A running command
- * can take hours, and causes no mail.  A cluster's timer continues TASK_PLACE,
+ * can take hours, and is no problem.  A cluster's timer continues TASK_PLACE,
  * and reports if that fails.
  */
 static void
@@ -314,7 +311,7 @@ check_tasks (struct search *search)
     vector_foreach (one, names) {
       const char *name = *one;
 
-      if (search->previous == NULL || !task_is_locked (name))
+      if (!lists_has_text (search->was_locked, name) && !task_is_locked (name))
         findings_note (search->findings, FINDING_TASK, name,
                        task_describe (kind));
     }

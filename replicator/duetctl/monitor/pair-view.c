@@ -63,6 +63,8 @@ add_host (struct saved_view *view, const char *host,
     .maintenance = maintenance_has_host (maintenance, host)
       ? schema_dump (AS (maintenance, maintenance))
       : NULL,
+    .seen_ms = answer->saved_ms,
+    .has_age = answer->saved_ms != 0,
   };
 
   if (answer->exists)
@@ -123,6 +125,7 @@ pair_view_ask (struct world_sources *sources, const char *via)
     !silent_hosts_have (&sources->silent, peer->name);
 
   pair_answer_clear (&sources->answer);
+  sources->answer.saved_ms = 0;
   if (asks) {
     complain_silence (true);
     remote_ask_quietly (via, peer, WORDS ("health", "--second"),
@@ -139,17 +142,20 @@ pair_view_ask (struct world_sources *sources, const char *via)
 /* ------------------------------------------------------------- for the page */
 
 static bool
-has_page (const struct volume_conf *pair)
+has_page (const struct world_sources *sources)
 {
-  return pair != NULL && !conf_is_cluster (pair) &&
-    (overview_page (pair).address[0] != '\0' ||
-     conf_value (pair, "http") != NULL);
+  if (sources->pair == NULL || conf_is_cluster (sources->pair))
+    return false;
+  rows_foreach (row, &sources->volumes)
+    if (row->http != NULL)
+      return true;
+  return overview_page (sources->pair).address[0] != '\0';
 }
 
 void
 pair_view_keep_answer (const struct world_sources *sources)
 {
-  if (has_page (sources->pair))
+  if (has_page (sources))
     world_store (WORLD_ANSWER, AS (pair_answer, &sources->answer));
 }
 
@@ -163,7 +169,7 @@ pair_view_note_news (void)
 bool
 pair_view_is_outdated (const struct world_sources *sources)
 {
-  return has_page (sources->pair) && pair_view_login (sources->pair) != NULL &&
+  return has_page (sources) && pair_view_login (sources->pair) != NULL &&
     (unlink (NEWS_FILE) == 0 || !sources->answer.exists ||
      sources->answer.findings.first != NULL);
 }
@@ -174,7 +180,7 @@ pair_view_publish (const struct world_sources *sources,
 {
   const struct volume_conf *pair = sources->pair;
 
-  if (!has_page (pair) || sources->volumes.at == NULL)
+  if (!has_page (sources) || sources->volumes.at == NULL)
     return;
   AUTO (pool_map, pools) = {};
   struct pair_answer own = describe_this_host (sources, &pools);

@@ -3,7 +3,7 @@
  * pair-view.h: the view of a pair, in the form of cluster-view.h.  The other
  * host is asked through ssh, and answers "health --second".
  *
- * duet-status cannot log in there, so each run of the monitor publishes a view
+ * The pages cannot log in there, so each run of the monitor publishes a view
  * with the last answer.  A login leaves lines in the journal.  So the monitor
  * asks again only after a problem or an event on either host, or after an hour.
  */

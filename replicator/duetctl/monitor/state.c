@@ -22,7 +22,8 @@ SCHEMA_STRUCT (alert, OBJECT, FIELD_KEY (key), FIELD (kind, "kind", ALWAYS),
                FIELD (seen_ms, "seen_ms", ALWAYS),
                FIELD (mails, "mails", ALWAYS),
                FIELD (is_found, "found", ALWAYS),
-               FIELD (is_listed, "listed", ALWAYS));
+               FIELD (is_listed, "listed", ALWAYS),
+               FIELD (was_mailed_here, "mailed_here"));
 #undef SELF
 static SCHEMA_VECTOR (alert_list, MAP, alert);
 #define SELF alerts

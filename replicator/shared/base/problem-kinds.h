@@ -20,6 +20,7 @@
 #define PROBLEM_FULL       "nearly full"
 #define PROBLEM_KEY        "key refused"
 #define PROBLEM_LATE       "mirror is late"
+#define PROBLEM_LINK       "link down"
 #define PROBLEM_LOGIN      "open login"
 #define PROBLEM_LOST       "snapshots lost"
 #define PROBLEM_MTU        "wrong MTU"

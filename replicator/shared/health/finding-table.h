@@ -131,6 +131,10 @@ FINDING (FINDING_PEER_SILENT, 1, PROBLEM_DOWN, "$1",
 FINDING (FINDING_HOST_SILENT, 1, PROBLEM_DOWN, "$1",
          "this host does not answer.  Check its network",
          { ADVICE_START_HOST, "$1" }, { ADVICE_REMOVE_LOST, "$1" })
+FINDING (FINDING_LINK_DOWN, 3, PROBLEM_LINK, "$1 and $2",
+         "the nodes of these hosts run, but are not connected.  Check the "
+         "network and the firewall between them, and run there: duetctl "
+         "status $3")
 FINDING (FINDING_PEER_NOT_ASKED, 1, PROBLEM_UNKNOWN, "$1",
          "this host cannot be asked.  Check the login, and that it has the "
          "same release: duetctl list --hosts --peer-via=ssh")

@@ -20,7 +20,8 @@ SCHEMA_STRUCT (copy_facts, OBJECT, FIELD_EXISTS (exists),
                FIELD_OF (findings, findings, "problems", .always = true),
                FIELD (is_serving, "serving", .always = true),
                FIELD (is_ready, "ready", .always = true),
-               FIELD (is_available, "available", KNOWN_IF (knows_available)));
+               FIELD (is_available, "available", KNOWN_IF (knows_available)),
+               FIELD (lacks_link, "lacks_link"));
 #undef SELF
 
 struct node_state

@@ -22,6 +22,7 @@ struct copy_facts {
   struct findings findings;
   bool is_healthy, is_serving, is_ready;
   bool is_available, knows_available;
+  bool lacks_link; /* its node runs, and tries to reach its peer */
 };
 
 SCHEMA_DECLARE (copy_facts);

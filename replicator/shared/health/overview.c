@@ -17,7 +17,7 @@ overview_begin (void)
   return (struct overview){ .sources.began_ms = clock_ms () };
 }
 
-/* A node that the administrator has stopped is only named by its "problem". */
+/* A node that the administrator has stopped is only named by "problem". */
 static void
 list_problem (struct volume_row *row, const struct problem *problem)
 {
@@ -93,14 +93,17 @@ overview_read_pair (char error[CONF_ERROR])
 }
 
 /* Volumes that were set up by hand need no pair.conf. */
-static bool
-has_pair (void)
+static void
+read_sources (struct world_sources *sources)
 {
-  char *path = conf_path (PAIR_NAME);
-  bool exists = path == NULL || access (path, F_OK) == 0;
+  char *path = conf_path (PAIR_NAME), error[CONF_ERROR];
+  bool has_pair = path != NULL && access (path, F_OK) == 0;
 
+  sources->pair = has_pair ? conf_read (path, error) : NULL;
+  world_parse_load (sources);
+  if (has_pair && sources->pair == NULL)
+    findings_note (&sources->view.findings, FINDING_BAD_SETTINGS, path, error);
   free (path);
-  return exists;
 }
 
 bool
@@ -109,10 +112,9 @@ overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
   struct world_sources *sources = &overview->sources;
   struct volumes volumes;
 
-  if ((has_pair () && (sources->pair = overview_read_pair (error)) == NULL) ||
-      !volumes_read (&volumes, error))
+  if (!volumes_read (&volumes, error))
     return false;
-  world_parse_load (sources);
+  read_sources (sources);
   sources->silent = silent_hosts_find (sources->pair);
   sources->volumes = rows_ask (&volumes, sources->probes, stop);
   cluster_view_complete (&sources->volumes, &volumes, &sources->view,

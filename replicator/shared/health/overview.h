@@ -57,9 +57,9 @@ struct overview overview_begin (void);
  * verdict and the list.
  */
 void overview_judge (struct overview *overview);
-/* For programs without root: asks the nodes, tests the hosts, takes the rest
- * from the world's file, and judges.  Takes up to some seconds, or less if STOP
- * becomes readable.  Returns false with a message in ERROR.
+/* Asks the nodes, tests the hosts, takes the rest from the world's file, and
+ * judges.  This needs no root, and takes up to some seconds.  STOP is for
+ * rows_ask.  Returns false with a message in ERROR.
  */
 bool overview_read (struct overview *overview, int stop,
                     char error[CONF_ERROR]);

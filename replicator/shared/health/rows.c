@@ -57,7 +57,7 @@ adopt_facts (struct copy_facts *facts, const struct copy_facts *report)
   findings_free (&facts->findings);
   facts->findings = all;
   lists_set_text (&facts->state_name, "client");
-  facts->is_serving = facts->is_ready = false;
+  facts->is_serving = facts->is_ready = facts->lacks_link = false;
   facts->knows_available = true;
 }
 

@@ -28,6 +28,7 @@ struct volume_row {
   struct copy_facts facts;
   struct row_placement placement;
   bool is_elsewhere; /* this host of a cluster has no copy */
+  bool is_disabled;  /* the administrator has stopped the node here */
   bool is_reported;  /* some of its facts are from another host */
   uint64_t report_age_s;
   /* Of the node here.  The list of another host has only the parts in the

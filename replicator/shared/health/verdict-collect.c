@@ -64,9 +64,12 @@ check_answers (const struct world *world, struct findings *found)
     else if (host->is_silent)
       findings_note (found, FINDING_PEER_SILENT, host->name);
   }
-  if (!world->has_view && world->is_cluster)
+  if (world->has_view ||
+      findings_find (&world->of_this_host, PROBLEM_RETIRED, NULL) != NULL)
+    return;
+  if (world->is_cluster)
     findings_note (found, FINDING_NO_VIEW);
-  else if (!world->has_view)
+  else
     findings_note (found, FINDING_NOT_CHECKED, world->here);
 }
 
@@ -137,20 +140,26 @@ check_releases (const struct world *world, struct findings *found)
 
 /* ------------------------------------------------------------------ volumes */
 
-/* A node that the administrator has stopped has no findings.  Nor has one that
- * is briefly unhealthy in a switchover.
+static enum problem_source
+source_of (const struct world_volume *volume, const struct finding *finding)
+{
+  /* Only the test of a port says that a node of another host is down now. */
+  if (strcmp (finding->kind, PROBLEM_DOWN) == 0)
+    return volume->is_disabled ? SOURCE_EXPECTED : SOURCE_HERE;
+  return volume->is_elsewhere ? SOURCE_REPORT : SOURCE_HERE;
+}
+
+/* A node on which a command works has no findings.  Nor has one that is briefly
+ * unhealthy in a switchover.
  */
 static void
 check_own_node (struct verdict *verdict, const struct world_volume *volume)
 {
   struct findings found = { NULL };
 
-  /* Only the test of a port says that a node of another host is down now. */
   findings_foreach (one, &volume->findings)
     add_problem (verdict, findings_add (&verdict->findings, one, volume->name),
-                 volume->is_elsewhere && strcmp (one->kind, PROBLEM_DOWN) != 0
-                   ? SOURCE_REPORT
-                   : SOURCE_HERE);
+                 source_of (volume, one));
   if (volume->findings.first != NULL || volume->why_ill == NULL ||
       volume->is_elsewhere || volume->is_in_sync)
     return;
@@ -229,7 +238,45 @@ check_service (struct verdict *verdict, const struct world *world,
   else if (volume->has_failed && volume->findings.first != NULL &&
            volume->why_ill != NULL && !has_available_copy (volume))
     findings_note (&found, FINDING_NODE_FAILED, volume->why_ill);
-  adopt (verdict, &found, volume->name, SOURCE_HERE);
+  adopt (verdict, &found, volume->name,
+         volume->is_disabled ? SOURCE_EXPECTED : SOURCE_HERE);
+}
+
+/* -------------------------------------------------------------------- links */
+
+/* If other nodes of the same two hosts are in sync, the network works. */
+static bool
+has_lost_link (const struct world *world, const struct world_volume *volume)
+{
+  for (size_t i = 0; i < world->volume_count; i++) {
+    const struct world_volume *other = &world->volumes[i];
+
+    if (hosts_of (other) == hosts_of (volume) && other->is_healthy)
+      return false;
+  }
+  return true;
+}
+
+static void
+check_links (struct verdict *verdict, const struct world *world)
+{
+  for (size_t i = 0; i < world->volume_count; i++) {
+    const struct world_volume *volume = &world->volumes[i];
+    const struct world_host *first = &world->hosts[volume->copies[0].host];
+    const struct world_host *second = &world->hosts[volume->copies[1].host];
+
+    if (volume->copy_count < CONF_NODES || !volume->copies[0].lacks_link ||
+        !volume->copies[1].lacks_link || first->is_up != FACT_YES ||
+        second->is_up != FACT_YES || !has_lost_link (world, volume))
+      continue;
+    const struct finding *found = findings_note (&verdict->findings,
+                                                 FINDING_LINK_DOWN, first->name,
+                                                 second->name, volume->name);
+
+    add_problem (verdict, found, SOURCE_CAUSE);
+    if (found != NULL)
+      verdict->problems[verdict->problem_count - 1].ends = hosts_of (volume);
+  }
 }
 
 /* ----------------------------------------------------------------- monitors */
@@ -302,5 +349,6 @@ verdict_collect (struct verdict *verdict, const struct world *world)
   check_releases (world, &found);
   adopt (verdict, &found, "", SOURCE_HERE);
   check_returns (world, &found);
-  adopt (verdict, &found, "", SOURCE_RETURN);
+  adopt (verdict, &found, "", SOURCE_CAUSE);
+  check_links (verdict, world);
 }

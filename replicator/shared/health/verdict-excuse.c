@@ -97,15 +97,15 @@ lacks_only_restarted_copy (const struct world *world,
 
 /* ---------------------------------------------------------------- the whole */
 
-/* Is the cause anything but a stopped node, the host in maintenance, or a host
- * that is back?
+/* Is the cause anything but a stopped node, the host in maintenance, a host that
+ * is back, or a link?  Nodes that have just started have no link either.
  */
 static bool
 has_fault (const struct world *world, const struct problem *problem)
 {
   const struct problem *cause = problem->cause;
 
-  return cause != NULL && cause->source != SOURCE_RETURN &&
+  return cause != NULL && cause->source != SOURCE_CAUSE &&
     (!HAS_KIND (cause, PROBLEM_DOWN) ||
      (!is_about (cause, problem->finding->subject) &&
       !is_in_maintenance (world, cause->finding->subject)));
@@ -169,6 +169,6 @@ verdict_excuse (struct verdict *verdict, const struct world *world)
   verdict_foreach (problem, verdict)
     problem->excuse = find_excuse (world, problem);
   verdict_foreach (problem, verdict)
-    if (problem->source == SOURCE_RETURN && !has_effect (verdict, problem))
-      problem->excuse = "return";
+    if (problem->source == SOURCE_CAUSE && !has_effect (verdict, problem))
+      problem->excuse = "no effect";
 }

@@ -92,6 +92,55 @@ explain_folder (const struct verdict *verdict, const struct world *world,
   return NULL;
 }
 
+/* -------------------------------------------------------------------- links */
+
+/* Returns a failed link that has all of the HOSTS as its ends, or NULL. */
+static const struct problem *
+find_link (const struct verdict *verdict, unsigned hosts)
+{
+  verdict_foreach (problem, verdict)
+    if (hosts != 0 && (problem->ends & hosts) == hosts &&
+        problem->excuse == NULL)
+      return problem;
+  return NULL;
+}
+
+/* Returns the bit of the host NAME, or 0. */
+static unsigned
+find_host (const struct world *world, const char *name)
+{
+  for (size_t i = 0; i < world->host_count; i++)
+    if (strcmp (world->hosts[i].name, name) == 0)
+      return 1u << i;
+  return 0;
+}
+
+static unsigned
+find_this_host (const struct world *world)
+{
+  for (size_t i = 0; i < world->host_count; i++)
+    if (world->hosts[i].is_this)
+      return 1u << i;
+  return 0;
+}
+
+/* This host may also have no way to the nodes of a volume that is elsewhere. */
+static const struct problem *
+explain_by_link (const struct verdict *verdict, const struct world *world,
+                 const struct world_volume *volume, bool is_down)
+{
+  const struct problem *link = volume->copy_count == CONF_NODES
+    ? find_link (verdict, hosts_of (volume))
+    : NULL;
+
+  for (size_t i = 0; is_down && volume->is_elsewhere && i < volume->copy_count;
+       i++)
+    if (link == NULL && volume->copies[i].why_down == NULL)
+      link = find_link (verdict,
+                        find_this_host (world) | 1u << volume->copies[i].host);
+  return link;
+}
+
 /* ------------------------------------------------------------------ volumes */
 
 /* A failed pool explains the damage of its copy, if the other copy serves and
@@ -174,6 +223,9 @@ explain_lack (const struct verdict *verdict, const struct world *world,
     if (world->hosts[volume->copies[i].host].is_back)
       cause = find_problem (verdict, PROBLEM_DOWN,
                             world->hosts[volume->copies[i].host].name);
+  /* Each volume has a problem of its own if its node is down. */
+  if (cause == NULL && (!is_down || volume->is_elsewhere))
+    cause = explain_by_link (verdict, world, volume, is_down);
   /* Without etcd, no report says anything about the nodes of other hosts. */
   if (cause == NULL && is_unknown (volume))
     cause = find_problem (verdict, PROBLEM_ETCD, "cluster");
@@ -197,8 +249,11 @@ find_cause (const struct verdict *verdict, const struct world *world,
     return explain_folder (verdict, world, problem);
   if (!HAS_KIND (problem, PROBLEM_ETCD))
     return NULL;
-  return volume != NULL ? find_problem (verdict, PROBLEM_ETCD, "cluster")
-                        : find_problem (verdict, PROBLEM_DOWN, subject);
+  if (volume != NULL)
+    return find_problem (verdict, PROBLEM_ETCD, "cluster");
+  const struct problem *down = find_problem (verdict, PROBLEM_DOWN, subject);
+
+  return down != NULL ? down : find_link (verdict, find_host (world, subject));
 }
 
 void

@@ -74,6 +74,17 @@ find_volume (const struct world *world, const char *name)
   return NULL;
 }
 
+/* Returns a bit for each host that has a copy of VOLUME. */
+static inline unsigned
+hosts_of (const struct world_volume *volume)
+{
+  unsigned hosts = 0;
+
+  for (size_t i = 0; i < volume->copy_count; i++)
+    hosts |= 1u << volume->copies[i].host;
+  return hosts;
+}
+
 /* Returns the running job of KIND for the volume NAME, or NULL. */
 static inline const struct world_job *
 find_job (const struct world *world, enum job_kind kind, const char *name)

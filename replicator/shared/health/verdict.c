@@ -125,7 +125,7 @@ find_state (const struct verdict *verdict, const char *name)
   verdict_foreach (problem, verdict)
     if (is_about (problem, name))
       return (struct verdict_state){ .name = problem->excuse };
-  return (struct verdict_state){ .name = "healthy" };
+  return (struct verdict_state){ .name = VERDICT_HEALTHY };
 }
 
 /* ---------------------------------------------------------------- the whole */

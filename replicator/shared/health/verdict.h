@@ -25,13 +25,14 @@ enum problem_source {
   SOURCE_REPORT,   /* another host has said so about its node */
   SOURCE_MONITOR,  /* the monitor of another host has found it */
   SOURCE_EXPECTED, /* the administrator has stopped the node here */
-  SOURCE_RETURN,   /* a host is back; this counts only as a cause */
+  SOURCE_CAUSE,    /* a return or a link; it counts only with an effect */
 };
 
 struct problem {
   const struct finding *finding; /* it always has a subject */
   enum problem_source source;
   enum severity severity;
+  unsigned ends;               /* of a link: a bit for each of its two hosts */
   const struct problem *cause; /* NULL unless another problem explains it */
   /* "maintenance", or the name of the job that explains it.  It is then no
    * problem.  Otherwise this is NULL.
@@ -42,8 +43,10 @@ struct problem {
   size_t affect_count;
 };
 
+#define VERDICT_HEALTHY "healthy"
+
 struct verdict_state {
-  /* "healthy", an excuse, or the kind of the volume's worst problem. */
+  /* That, an excuse, or the kind of the volume's worst problem. */
   const char *name;
   enum severity severity;
   const struct problem *worst; /* NULL: it has none */

@@ -93,6 +93,7 @@ struct saved_monitor {
 struct pair_answer {
   bool exists, has_time;
   uint64_t time_s;
+  uint64_t saved_ms; /* is not sent; 0: the answer is from this run */
   const char *version;
   struct pool_map pools;
   struct findings findings;

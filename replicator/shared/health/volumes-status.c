@@ -167,6 +167,8 @@ add_status (const struct query *query)
   row->facts.has_size = row->has_status = true;
   row->facts.is_serving = node->state.is_serving;
   row->facts.is_ready = node->state.is_ready;
+  row->facts.lacks_link = has_peer && !node->state.is_connected &&
+    !node->state.is_paused && node->state.state != STATE_FAILED;
   row->has_blank_peer = node->reason == REASON_BLANK_THERE_NOT_CHOSEN;
   lists_set_text (&row->facts.served_by, server_of (query));
   node_holder_set (&row->facts.holder, &node->holder);

@@ -21,6 +21,25 @@ allocate (size_t count, size_t size)
 
 /* -------------------------------------------------------------------- hosts */
 
+/* Does the host NAME report that it lacks a link to this one?  If it is silent,
+ * the network between the two has failed then, and not the host.
+ */
+static bool
+misses_this_host (const struct world_sources *sources, const char *name)
+{
+  vector_foreach (volume, sources->view.nodes) {
+    bool is_here = false, is_missed = false;
+
+    vector_foreach (copy, volume->hosts) {
+      is_here |= names_is_host (copy->key, sources->here);
+      is_missed |= names_is_host (copy->key, name) && copy->facts.lacks_link;
+    }
+    if (is_here && is_missed)
+      return true;
+  }
+  return false;
+}
+
 /* HOST borrows from the view. */
 static void
 parse_host (struct world_host *host, const struct world_sources *sources,
@@ -35,7 +54,9 @@ parse_host (struct world_host *host, const struct world_sources *sources,
   const struct count *absence = vector_find (sources->absences, key,
                                              host->name);
 
-  host->is_silent = silent_hosts_have (&sources->silent, node->name);
+  host->is_silent = silent_hosts_have (&sources->silent, node->name) &&
+    !(conf_is_cluster (sources->pair) && strcmp (host->state, "up") == 0 &&
+      misses_this_host (sources, node->name));
   if (host->is_silent)
     host->state = "away";
   host->is_up = strcmp (host->state, "away") == 0 ? FACT_NO
@@ -88,9 +109,10 @@ parse_availability (const struct copy_facts *copy)
 }
 
 static struct world_copy
-make_copy (size_t host, struct node_state state,
-           const struct findings *findings)
+make_copy (size_t host, struct node_state state, const struct copy_facts *facts)
 {
+  const struct findings *findings = &facts->findings;
+
   return (struct world_copy){
     .host = host,
     .is_damaged = findings_find (findings, PROBLEM_UNREADABLE, NULL) != NULL ||
@@ -98,14 +120,14 @@ make_copy (size_t host, struct node_state state,
     .is_current = state.is_in_charge || state.state == STATE_BACKUP ||
       state.state == STATE_CANDIDATE,
     .is_alone = state.state == STATE_SOLO,
+    .lacks_link = facts->lacks_link,
   };
 }
 
 static struct world_copy
 make_own_copy (size_t host, const struct volume_row *row)
 {
-  struct world_copy copy = make_copy (host, row->status.state,
-                                      &row->facts.findings);
+  struct world_copy copy = make_copy (host, row->status.state, &row->facts);
 
   copy.is_available = row->facts.is_available ? FACT_YES : FACT_NO;
   copy.why_down = row->facts.state_name == NULL ? row->facts.problem : NULL;
@@ -119,10 +141,10 @@ parse_copy (const struct world *world, size_t host,
   if (node == NULL)
     return (struct world_copy){ .host = host };
   const struct copy_facts *facts = &node->facts;
-  struct world_copy copy = make_copy (host, items_state (facts),
-                                      &facts->findings);
+  struct world_copy copy = make_copy (host, items_state (facts), facts);
 
-  if (world->hosts[host].report_age_s <= WORLD_AGE_S)
+  /* A pair asks again after each problem or event. */
+  if (!world->is_cluster || world->hosts[host].report_age_s <= WORLD_AGE_S)
     copy.is_available = parse_availability (facts);
   copy.why_down = items_is_down (facts) ? facts->problem : NULL;
   return copy;
@@ -163,6 +185,7 @@ parse_volume (const struct world *world, struct world_volume *volume,
     .why_ill = facts->problem,
     .is_healthy = facts->is_healthy,
     .is_elsewhere = row->is_elsewhere,
+    .is_disabled = row->is_disabled,
     .is_checked = row->facts.state_name != NULL,
     .is_down = row->facts.state_name == NULL && facts->problem != NULL,
     .is_connected = row->status.state.is_connected,
@@ -262,8 +285,10 @@ world_parse_load (struct world_sources *sources)
                                                        &sources->view);
   world_file_read (&parts);
   /* The other host's clock has gone on since its answer came. */
-  if (sources->answer.exists)
-    sources->answer.time_s += parts.age_ms[WORLD_ANSWER] / 1000;
+  if (!sources->answer.exists)
+    return;
+  sources->answer.time_s += parts.age_ms[WORLD_ANSWER] / 1000;
+  sources->answer.saved_ms = clock_ms () - parts.age_ms[WORLD_ANSWER];
 }
 
 void

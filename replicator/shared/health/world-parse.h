@@ -27,8 +27,8 @@ struct world_sources {
 
 #define CLEANUP_SOURCES __attribute__ ((cleanup (world_parse_free_sources)))
 
-/* Adds the world's file to the SOURCES, which have their pair.  A run calls this
- * once, before it asks the nodes.
+/* Adds the world's file to the SOURCES, which have their pair.  A run calls
+ * this once, before it asks the nodes.
  */
 void world_parse_load (struct world_sources *sources);
 /* Adds the two parts that must be newer than the answers of the nodes. */

@@ -52,13 +52,12 @@ struct world_copy {
   bool is_damaged;      /* it has unreadable blocks, or has lost snapshots */
   bool is_current;      /* its node runs, and needs no resync */
   bool is_alone;        /* its node serves without the peer */
+  bool lacks_link;      /* its node runs, and tries to reach its peer */
 };
 
 struct world_volume {
   const char *name, *pool;
-  /* Of the node here, or else of the report that knows most.  A node that the
-   * administrator has disabled has none.
-   */
+  /* Of the node here, or else of the report that knows most. */
   struct findings findings;
   const char *why_ill; /* NULL, or why it lacks a healthy node or a copy */
   bool is_healthy;
@@ -66,7 +65,8 @@ struct world_volume {
   /* These are about the node here. */
   bool is_checked; /* it has answered, or this host needs none */
   bool is_down, is_connected, is_in_sync, has_failed;
-  uint64_t bytes; /* of one copy, with the snapshots */
+  bool is_disabled; /* the administrator has stopped it */
+  uint64_t bytes;   /* of one copy, with the snapshots */
   uint64_t snapshot_bytes, size_bytes;
   struct world_copy copies[CONF_NODES];
   size_t copy_count;

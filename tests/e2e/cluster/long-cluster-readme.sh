@@ -53,7 +53,7 @@ guest_runs
 
 echo 'A dead host is replaced'
 cut_power alpha
-lists gamma 'alpha: this host does not report'
+lists gamma 'alpha: this host does not answer'
 as_documented cluster gamma 'duetctl host remove alpha'
 as_documented cluster gamma 'duetctl host add root@delta'
 all_is_well beta gamma delta

@@ -96,7 +96,7 @@ set_in_pair alpha rebuild-after=15s
 all_is_well alpha beta gamma delta
 succeeds gamma host maintenance
 shut_down gamma
-lists alpha '^note: gamma is in maintenance, and down'
+lists alpha ' (maintenance)$'
 # gamma's last report is valid for 45 seconds.
 has_reported 9 alpha
 [ "$(members_of alpha)" = alpha,beta,gamma ] || fail "$(members_of alpha)"

@@ -262,7 +262,7 @@ all_is_well alpha beta gamma
 echo 'A host is lost'
 cut_power alpha
 does beta disk 'write -P 6 0 1M'
-lists gamma 'alpha: this host does not report'
+lists gamma 'alpha: this host does not answer'
 at gamma 'duetctl host remove alpha'
 on_machine beta sh -c 'cd /etc/duet
   tar -cf /root/old.tar pair.conf pair.applied pair.json cluster-logins.json'

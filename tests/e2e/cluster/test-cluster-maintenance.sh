@@ -94,7 +94,7 @@ refused_at 1 'node on alpha must restart, but .* in maintenance' \
 said 'nothing was changed'
 shut_down beta
 refused_at 1 'no quorum without' gamma host maintenance
-lists alpha '^note: beta is in maintenance, and down'
+lists alpha '^vm-100-disk-0 .* (maintenance)$'
 ! grep '^warning' "$dir/says" || fail 'the maintenance is no problem'
 wait_for 120 "jq -e '[.report.value.copies[].alone_ms] | min > 15000' \
   $(root_of alpha)/run/duet-world.json || ! sleep 1"

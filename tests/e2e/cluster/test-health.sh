@@ -119,6 +119,21 @@ said 'run duetctl resume vm1 (this node is on alpha, and its peer on beta)'
 on_machine alpha sh -c "$(grep -om 1 'duetctl resume [a-z0-9]*' "$dir/says")"
 verdict_is 0 '' alpha
 
+echo 'A firewall between the nodes is one problem'
+on_machine beta nft 'table ip link {
+  chain input {
+    type filter hook input priority 0
+    ip saddr 192.0.2.1 tcp dport 7100-8099 drop
+    ip saddr 192.0.2.1 tcp sport 7100-8099 drop
+  }
+}'
+does alpha vm1 'write -P 1 0 1M'
+does alpha vm2 'write -P 0 0 1M'
+verdict_is 1 'link down alpha and beta+vm1+vm2' alpha beta
+all_agree alpha
+on_machine beta nft delete table ip link
+verdict_is 0 '' alpha beta
+
 echo 'A host that cannot be asked'
 on_machine beta systemctl stop ssh
 verdict_is 3 'unknown beta' alpha
@@ -183,6 +198,29 @@ for name in alpha gamma; do
 done
 verdict_is 0 '' alpha beta gamma
 
+echo 'Two hosts that lose each other name their link, and so does the third'
+on_machine beta ip route add blackhole 192.0.2.1
+for name in alpha beta gamma; do
+  wait_for 60 "duetctl_at $name health --json; jq -e '[.problems[] |
+    .kind, .subject] == [\"link down\", \"alpha and beta\"]' '$dir/says' ||
+    ! sleep 1" || fail "$name: $(cat "$dir/says")"
+done
+succeeds alpha host
+said '^beta  *up '
+on_machine beta ip route del blackhole 192.0.2.1
+verdict_is 0 '' alpha beta gamma
+
+echo 'The end of a problem is mailed although the sender has changed'
+cut_power alpha
+lists beta 'alpha: this host does not answer'
+wait_for 90 "mails_of beta | grep 'node down' || ! sleep 1"
+give_power alpha
+on_machine alpha duetctl monitor
+on_machine alpha duetctl host --scheduled
+verdict_is 0 '' alpha beta gamma
+jq -e .cluster.value.mails_elsewhere "$(root_of beta)/run/duet-world.json"
+mails_of beta | grep 'all problems are resolved'
+
 cut_power beta
 verdict_is 1 'node down beta+vm1+vm2' alpha gamma
 next_mail_is alpha 'node down (1)'
@@ -194,6 +232,7 @@ duetctl_at alpha health || true
 echo "Without a quorum, health has answered in $(($(now_ms) - began_ms)) ms"
 dead='node down beta+vm1+vm2; node down gamma'
 verdict_is 2 "etcd down cluster+vm1+vm2+vm3; $dead; stopped vm3" alpha
+refused_at 3 '^gamma  *away ' alpha host
 ! on_machine alpha curl -fs 127.0.0.1:17099/cluster.json ||
   fail 'the page of the cluster needs no password'
 on_machine alpha curl -s -u "$(page_login alpha)" 127.0.0.1:17099/metrics \
