@@ -19,6 +19,12 @@ enum { RECENT_MS = 60000 }; /* how long the status reports a refusal */
 
 /* -------------------------------------------------------------- reason */
 
+static bool
+is_paused (const struct core_view *view)
+{
+  return view->paused || view->peer_paused;
+}
+
 /* A node takes over by itself, unless etcd is down or blocks its copy. */
 static const char *
 how_to_serve_with_etcd (const struct core_view *view, bool is_cluster)
@@ -28,7 +34,7 @@ how_to_serve_with_etcd (const struct core_view *view, bool is_cluster)
   case REASON_ETCD_FORGOT:
   case REASON_ETCD_BOTH_BEHIND:
   case REASON_ETCD_UNKNOWN_GENERATION:
-    return reason_text (REASON_SERVE_RECOVER);
+    return is_paused (view) ? "" : reason_text (REASON_SERVE_RECOVER);
   case REASON_REPLACED:
   case REASON_UNFLUSHED_LOST:
     return reason_text (is_cluster ? REASON_SERVE_CLUSTER_GIVE_UP
@@ -81,13 +87,16 @@ describe_damage (const struct engine *engine)
                         : REASON_ETCD_CLUSTER_KEY_MOVES);
 }
 
-/* Returns the core's reason, unless its advice would be refused here. */
+/* Returns the core's reason, unless its advice would not help here. */
 static enum reason
 choose_reason (const struct engine *engine, const struct core_view *view)
 {
   if (view->reason == REASON_NO_WHOLE_HERE && engine->arbiter != NULL &&
       view->record.data == DATA_CURRENT && !view->record.doubt.given_up)
     return REASON_NO_WHOLE_OUTDATED;
+  /* The peer continues alone because of the pause, and is not lost. */
+  if (view->reason == REASON_ETCD_PEER_AHEAD && is_paused (view))
+    return view->paused ? REASON_PAUSED_HERE : REASON_PAUSED_THERE;
   if (view->reason == REASON_ETCD_FOREIGN_KEY &&
       engine->config.core.shares_etcd)
     return REASON_ETCD_CLUSTER_KEY_MOVES;

@@ -26,6 +26,15 @@ stays_out ()
   done
 }
 
+# advises_resume NODE: it does not take a pause for the loss of its peer.  Only
+# a node that has not paused the link itself learns of the peer from etcd.
+advises_resume ()
+{
+  wait_for 20 "node_status $1 .reason_id | grep -E 'PEER_AHEAD|PAUSED_HERE'" &&
+    node_status "$1" .reason | grep -qE 'run duetctl resume( there)?$' ||
+    fail "$(node_status "$1")"
+}
+
 # take_snapshot NAME: of $old, in $dir/NAME, as a power cut would leave it.
 take_snapshot ()
 {
@@ -45,6 +54,7 @@ for which in first second; do
     'ctl "${!which}" pause || fail "$(cat "$dir/says")"
      wait_state "$first" solo' \
     '[ "$(primary)" = "$first" ] || fail "another one serves"
+     advises_resume "$second"
      ctl "${!which}" resume || fail "$(cat "$dir/says")"'
   [ "$(primary)" = "$first" ] || fail 'another one serves'
 done
