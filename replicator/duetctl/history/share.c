@@ -10,13 +10,14 @@
 #include "history.h"
 #include "net/time-limits.h"
 
-/* No host has this name. */
+/* No host has these names. */
+#define PAGE        "the page"
 #define PROXMOX     "Proxmox VE"
 #define PROXMOX_LOG "/usr/share/perl5/PVE/Cluster.pm"
 
 enum {
   SHARED_MAX = 2000, /* events for a receiver that has been away */
-  PAGE_EVENTS = 30,
+  PAGE_LINES = 30,
   PROXMOX_MAX = 50, /* its log keeps only about a thousand lines */
   PROXMOX_MS = 20000,
 };
@@ -91,21 +92,33 @@ send_to_proxmox (struct history_events events)
   return lines == NULL || answer != NULL;
 }
 
-/* Saves the newest EVENTS for the cluster's page, if they have changed. */
-static void
-publish_newest (struct history_events events)
+/* Saves the newest lines for the cluster's page.  One line can stand for the
+ * events of all volumes, so this reads as many as "duetctl history" does.
+ * Returns true if the page's cursor has changed.
+ */
+static bool
+update_page (struct pairs *cursors, const char *newest)
 {
+  const char *cursor = lists_get (*cursors, PAGE);
+  AUTO (history_events, events) = {};
+  AUTO (raw, before) = {};
+
+  if ((cursor != NULL && strcmp (cursor, newest) == 0 &&
+       world_file_load (WORLD_HISTORY, AS (raw, &before))) ||
+      !history_read (&(struct history_query){ .count = HISTORY_EVENTS_MAX },
+                     &events, NULL))
+    return false;
   AUTO (history_events, merged) = history_merge (events);
   AUTO (history_events, lines) = history_tell (merged);
-  AUTO (raw, before) = {};
-  struct history_events newest = lines;
+  struct history_events shown = lines;
 
-  if (lines.count > PAGE_EVENTS)
-    newest = (struct history_events){ lines.at + lines.count - PAGE_EVENTS,
-                                      PAGE_EVENTS };
-  world_file_load (WORLD_HISTORY, AS (raw, &before));
-  if (!schema_equal (AS (raw, &before), AS (history_events, &newest)))
-    world_store (WORLD_HISTORY, AS (history_events, &newest));
+  if (lines.count > PAGE_LINES)
+    shown = (struct history_events){ lines.at + lines.count - PAGE_LINES,
+                                     PAGE_LINES };
+  if (!world_store (WORLD_HISTORY, AS (history_events, &shown)))
+    return false;
+  lists_set (cursors, PAGE, newest);
+  return true;
 }
 
 /* NODE is NULL for Proxmox VE.  Returns true if its cursor has changed. */
@@ -132,21 +145,20 @@ history_share (const char *path)
   if (getenv ("DUET_CONF_DIR") != NULL || !is_volume (PAIR_NAME))
     return;
   CLEANUP_FREE char *newest = NULL;
-  AUTO (history_events, events) = {};
+  AUTO (history_events, last) = {};
   AUTO (pairs, cursors) = {};
 
-  history_read (&(struct history_query){ .count = CONF_HOSTS * PAGE_EVENTS },
-                &events, &newest);
+  history_read (&(struct history_query){ .count = 1 }, &last, &newest);
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   const char *via = remote_default_via ();
-  bool has_changed = false;
 
   if (newest == NULL)
     return;
   files_load (path, AS (pairs, &cursors));
-  publish_newest (events);
+  bool has_changed = update_page (&cursors, newest);
+
   if (files_exists (PROXMOX_LOG))
-    has_changed = update_receiver (&cursors, newest, NULL);
+    has_changed |= update_receiver (&cursors, newest, NULL);
   if (via != NULL && strcmp (via, "none") != 0)
     volume_foreach_other (node, pair)
       has_changed |= update_receiver (&cursors, newest, node);

@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <time.h>
 
+#include "duetctl/history/history.h"
 #include "duetctl/host/gate-facts.h"
 
 /* This file is missing once the host in maintenance has restarted. */
@@ -284,6 +285,6 @@ service_review (void)
   if (conf_is_cluster (service.cluster.pair) &&
       !etcd_hosts_is_back (&service.cluster))
     return;
-  if (are_copies_in_sync ())
-    service_end (&service);
+  if (are_copies_in_sync () && service_end (&service))
+    history_note (KIND_HOST, NULL, "the maintenance of this host has ended");
 }

@@ -44,6 +44,7 @@ engine_note_generation_locked (struct engine *engine,
   const char *why = reason_text (
     view->link_reason != REASON_NONE ? view->link_reason : REASON_NO_PEER_YET);
   const char *peer = engine->config.names.peer;
+  bool is_planned = reason_is_planned (view->link_reason);
 
   if (peer == NULL)
     peer = "its peer";
@@ -53,13 +54,12 @@ engine_note_generation_locked (struct engine *engine,
   case GEN_SOLO:
     /* A solo node also begins a generation for each new client. */
     if (engine->events.had_backup)
-      note (engine,
-            reason_is_planned (view->link_reason) ? KIND_STOP : KIND_FAILURE,
+      note (engine, is_planned ? KIND_STOP : KIND_FAILURE,
             "this copy continues without %s: %s", peer, why);
     break;
   case GEN_TAKEOVER:
-    note (engine, KIND_TAKEOVER, "this copy serves now, without %s: %s", peer,
-          why);
+    note (engine, is_planned ? KIND_STOP : KIND_TAKEOVER,
+          "this copy serves now, without %s: %s", peer, why);
     break;
   case GEN_FORCE:
     note (engine, KIND_TAKEOVER, "this copy was promoted by force");

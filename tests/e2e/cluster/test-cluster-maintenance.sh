@@ -29,6 +29,11 @@ comes_back ()
   on_machine "$1" systemctl stop duet-monitor.timer
   as_documented cluster alpha 'duetctl host maintenance --wait'
   succeeds "$1" wait insync data --timeout=0
+  wait_for 30 "on_machine $1 duetctl history --from=$1 --json |
+    jq -e '[.events[] | select(.kind == \"host\").text] |
+      rindex(\"the maintenance of this host has ended\") >
+      rindex(\"this host shuts down\")'" ||
+    fail "$(on_machine "$1" duetctl history)"
 }
 
 start_blank_hosts alpha beta gamma

@@ -193,3 +193,26 @@ on_machine alpha curl -s -u "$(page_login alpha)" 127.0.0.1:17099/cluster.json \
 jq -e '(.history | length > 5) and (.samples | length > 0) and
   (.hosts[] | select(.host == "gamma").load.volumes | has("vm3"))' \
   "$dir/says" || fail "$(cat "$dir/says")"
+
+echo 'A stop and a deletion are no takeover'
+succeeds alpha create gone 8M --to=alpha,beta
+does alpha gone 'write -P 1 0 1M'
+await alpha gone '.state == "primary"'
+on_machine alpha systemctl stop duet@gone
+soon_answers beta 'any(.events[]; .kind == "stop" and
+  (.text | test("serves now, without alpha")))' history gone
+on_machine alpha systemctl start duet@gone
+succeeds beta wait insync gone --timeout=60
+succeeds beta delete gone --data --yes
+soon_answers beta 'all(.events[]; .kind != "takeover")' history gone
+
+echo 'The page has the whole of a power cut with 150 volumes'
+jq -n '{events: [("takeover", "pause", "resync") as $kind | range(150) |
+  {time_us: (now * 1000000 | floor), host: "delta", kind: $kind,
+   volume: "vm\(.)", text: "an event"}]}' > "$(root_of alpha)/root/events"
+on_machine alpha sh -c 'duetctl history --second < /root/events'
+wait_for 60 "on_machine alpha duetctl monitor > /dev/null
+  on_machine alpha curl -s -u '$(page_login alpha)' \
+    127.0.0.1:17099/cluster.json > '$dir/says'
+  jq -e '[.history[] | select(.host == \"delta\").volume] ==
+    [range(3) | \"150 volumes\"]' '$dir/says'" || fail "$(cat "$dir/says")"
