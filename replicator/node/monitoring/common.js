@@ -21,6 +21,24 @@ function make (name, text, className)
   return element;
 }
 
+function group (name, className, ...children)
+{
+  const element = make (name, undefined, className);
+  element.append (...children);
+  return element;
+}
+
+// Keeps an unchanged element as it is, so that its text can be selected.
+function fill (id, data, build)
+{
+  const text = JSON.stringify (data);
+  if ($ (id).shown !== text)
+    $ (id).replaceChildren (...build (data));
+  $ (id).shown = text;
+}
+
+const amount = (n, word) => n + ' ' + word + (n === 1 ? '' : 's');
+
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
 function bytes (n)
@@ -76,8 +94,43 @@ function setVerdict (text, reason, tone)
   setIcon (tone);
 }
 
-function sentence (text)
+// A problem may begin with a name, so it gets no capital letter.
+const withPeriod = (text) => text.replace (/([^.!?])$/, '$1.');
+
+const sentence = (text) => text.charAt (0).toUpperCase ()
+  + withPeriod (text).slice (1);
+
+const TONES = { ok: 'ok', warning: 'warn', critical: 'bad', unknown: 'idle' };
+
+// Returns the label and its tone.  A job or a maintenance has no colour.
+function stateOf (verdict, v)
 {
-  return text.charAt (0).toUpperCase () + text.slice (1)
-    + (/[.!?]$/.test (text) ? '' : '.');
+  const { state, severity } = verdict.states[v.volume]
+    || { state: 'unknown', severity: 'unknown' };
+  return [state, severity === 'ok' && state !== 'healthy' ? 'idle'
+    : TONES[severity]];
+}
+
+const needsAttention = (verdict, v) =>
+  ['warn', 'bad'].includes (stateOf (verdict, v)[1]);
+
+const affectsText = (names) => names.length === 0 ? ''
+  : ' Affects ' + names.slice (0, 4).join (', ')
+    + (names.length > 4 ? ' and ' + (names.length - 4) + ' more.' : '.');
+
+// A problem that no verdict has judged has no severity.
+const problemItem = ({ severity, subject, text, affects = [] }) =>
+  group ('li', TONES[severity] || 'warn',
+    make ('span', severity || 'problem', 'tag'), ' ',
+    ...(subject ? [make ('b', subject), ': '] : []),
+    withPeriod (text) + affectsText (affects));
+
+const noteItem = (text) => group ('li', 'idle', make ('span', 'note', 'tag'),
+  ' ' + text);
+
+// The same lines as "duetctl health": each cause once, and then the notes.
+function showProblems (causes, notes)
+{
+  fill ('problems', [causes, notes],
+        () => [...causes.map (problemItem), ...notes.map (noteItem)]);
 }

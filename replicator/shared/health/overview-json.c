@@ -35,6 +35,12 @@ list_texts (const char *const *texts, size_t count)
 }
 
 static json_t *
+list_notes (const struct verdict *verdict)
+{
+  return list_texts ((const char *const *) verdict->notes, verdict->note_count);
+}
+
+static json_t *
 list_problems (const struct verdict *verdict)
 {
   json_t *list = json_array ();
@@ -160,9 +166,7 @@ describe_common (const struct overview *overview, const char *key)
   return json_pack (
     "{s:s, s:o, s:o, s:o, s:o?, s:o, s:o}", "status",
     verdict_severity_name (verdict->status), key, list_causes (verdict),
-    "notes",
-    list_texts ((const char *const *) verdict->notes, verdict->note_count),
-    "jobs", list_jobs (world), "queue",
+    "notes", list_notes (verdict), "jobs", list_jobs (world), "queue",
     schema_render (AS (view_queue, &overview->sources.view.queue)), "hints",
     list_texts (world->hints, world->hint_count), "pools",
     list_pools (verdict));
@@ -214,8 +218,9 @@ render_causes (const void *at)
   const struct overview *overview = at;
 
   return json_pack (
-    "{s:o?}", "problems",
-    overview->sources.monitor.exists ? list_causes (&overview->verdict) : NULL);
+    "{s:o?, s:o, s:o}", "problems",
+    overview->sources.monitor.exists ? list_causes (&overview->verdict) : NULL,
+    "states", list_states (overview), "notes", list_notes (&overview->verdict));
 }
 
 const struct schema overview_causes_schema = {

@@ -49,6 +49,8 @@ all_agree ()
     diff - <(jq ".problems | $keys" "$dir/health") || fail "the page of $1"
   get "$1" 7181/host.json | jq ".problems | $keys" |
     diff - <(jq ".problems | $keys" "$dir/health") || fail "the node on $1"
+  get "$1" 7181/host.json | jq -e '.states.vm2.severity and .notes' ||
+    fail "the node on $1 has no states or no notes"
   succeeds "$1" list
   while read -r text; do
     grep -qF -- "$text" "$dir/says" || fail "$text: $(cat "$dir/says")"

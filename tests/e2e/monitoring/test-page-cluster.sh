@@ -51,7 +51,7 @@ def store(part, value):
     save('/run/duet-world.json', '{\n' + ',\n'.join(lines) + '\n}\n')
 
 
-def report(problems=(), jobs=(), beta='up', gamma=None, part='cluster', **more):
+def report(problems=(), jobs=(), down='', gamma=None, part='cluster', **more):
     volume = {'healthy': True, 'problem': None, 'problems': [],
               'served_by': 'alpha', 'size_bytes': 64 * GIB,
               'used_bytes': 20 * GIB}
@@ -70,7 +70,8 @@ def report(problems=(), jobs=(), beta='up', gamma=None, part='cluster', **more):
                   for n, name in enumerate(NAMES)]})
     store('etcd', {
         'writable': True,
-        'members': [{'host': name, 'state': beta if name == 'beta' else 'up'}
+        'members': [{'host': name,
+                     'state': 'unreachable' if name == down else 'up'}
                     for name in NAMES[:3]]})
 
 
@@ -119,7 +120,7 @@ with Browser(program) as page:
     subprocess.check_call(['ip', 'addr', 'del', '192.0.2.2/32', 'dev', 'lo'])
     report([], [{'volume': 'vm1', 'kind': 'rebuild', 'from': 'alpha',
                  'to': 'gamma', 'done_bytes': 5 * GIB,
-                 'total_bytes': 20 * GIB}], 'unreachable')
+                 'total_bytes': 20 * GIB}], 'beta')
     shows('verdict', 'The cluster needs attention', '3 of 4 hosts',
           'beta: this host does not answer', 'Affects vm0, vm1, vm2.')
     page.wait('document.querySelectorAll ("#problems .warn").length === 1'
@@ -139,6 +140,15 @@ with Browser(program) as page:
     report(gamma={'maintenance': {'host': 'gamma', 'until': 1800000000}})
     shows('verdict', 'note gamma is in maintenance')
     shows('hosts', 'in maintenance until 15 Jan 2027')
+    report(gamma={'maintenance': {'host': 'gamma', 'until': 1800000000},
+                  'state': 'away'}, down='gamma')
+    for where, text in (('#hosts .tag.idle', 'away, maintenance'),
+                        ('#hosts .tag.bad', 'away'),  # beta
+                        ('#members .idle', 'gamma: unreachable')):
+        page.wait('document.querySelector (%r)?.innerText === %r'
+                  % (where, text))
+    page.picture(build + '/page/cluster-maintenance.png')
+    report()
     store('notices', {'a': {'kind': 'restart', 'volume': 'vm0', 'host': 'beta',
                             'until_ms': 1 << 60}})
     has('jobs', 'vm0: restart on beta')

@@ -44,6 +44,7 @@ mkdir -p "$BUILD/page"
   "http://127.0.0.1:${http_port[b]}/" "$dir/ask" "$dir/done" "$BUILD/page" \
   "$slack" "${LONG:-}" \
   > "$dir/browser.log" 2>&1 << 'END' &
+import json
 import sys
 sys.path.insert (0, 'tests/tools')
 from browser import Browser
@@ -59,7 +60,7 @@ def do (what):
 
 
 def text (selector):
-    return f'document.querySelector ({selector!r}).textContent'
+    return f'(document.querySelector ({selector!r})?.textContent || "")'
 
 
 with Browser (program, 60 * int (slack)) as page:
@@ -88,13 +89,15 @@ with Browser (program, 60 * int (slack)) as page:
     shows ('#peer .word', 'primary')
     shows ('#peer .tag', 'serves')
     shows ('#wire b', 'linked')
-    shows ('#warnings', 'Warning: clients=one has no effect')
+    shows ('#problems', 'warning clients=one has no effect')
     page.wait ('document.querySelectorAll ("#plots path.a")[2]'
                '.getAttribute ("d").length > 20')
     shows ('#others', '4 volumes here, 2 need attention')
     shows ('#volumes li:nth-child(1)', 'backup')
     shows ('#volumes li:nth-child(2)', 'primary')
-    shows ('#volumes li:nth-child(3)', 'Does not run: systemctl')
+    shows ('#volumes li:nth-child(3)', 'does not run: systemctl')
+    shows ('#volumes li:nth-child(1) .state.ok', 'healthy')
+    shows ('#volumes li:nth-child(3) .state.warn', 'degraded')
     shows ('#volumes li:nth-child(4)', 'size=<img src=x>')
     assert page.run ('[...document.querySelectorAll ("#volumes a")]'
                      '.map (a => a.textContent + a.href).join ()') \
@@ -126,7 +129,8 @@ with Browser (program, 60 * int (slack)) as page:
     page.wait ('[...document.querySelectorAll ("#strip div")]'
                '.some (part => part.title.startsWith ("solo"))')
     shows ('#volume', 'one copy of monday')
-    shows ('#volumes li:nth-child(1)', 'Snapshots with one copy: monday')
+    shows ('#volumes li:nth-child(1)', 'snapshots with one copy: monday')
+    shows ('#problems', 'snapshots with one copy: monday')
     picture ('failover')
 
     do ('return')
@@ -147,13 +151,58 @@ with Browser (program, 60 * int (slack)) as page:
     page.wait ('!document.body.classList.contains ("away")')
     shows ('#events', 'the node has started')
 
-    # test-mail-timers has a real monitor.
+    # Each answer gets the keys in "changes".  test-health has a real monitor.
     page.run ('''const realGet = get;
-        get = async (path) => path !== 'host.json' ? realGet (path) : {
-          problems: [{ kind: 'nearly full', subject: '<pool>', text: '91 %' }]
-        };
-        void lookAround ()''')
-    shows ('#warnings', 'Warning: <pool>: 91 %')
+        var changes = {};
+        get = async (path) => Array.isArray (changes[path]) ? changes[path]
+          : Object.assign (await realGet (path), changes[path])''')
+
+    def answer (path, value):
+        page.run (f'changes[{path!r}] = {json.dumps (value)};'
+                  'void lookAround ()')
+
+    def judge (state, severity, problems, notes):
+        answer ('host.json', {'problems': problems, 'notes': notes, 'states': {
+            'disk': {'state': state, 'severity': severity},
+            far: {'state': 'stopped', 'severity': 'critical'}}})
+
+    far = 'vm-100-disk-0-with-a-long-name'
+    row = {'size_bytes': 1 << 36, 'used_bytes': 1 << 34, 'problems': []}
+    disk = {**row, 'volume': 'disk', 'state': 'solo'}
+    answer ('volumes.json', [disk, {
+        **row, 'volume': far, 'state': 'client', 'report_age_s': 12,
+        'placement': ['beta.example.org', 'gamma.example.org'],
+        'served_by': 'beta.example.org',
+        'problems': [{'text': 'beta does not answer'}]}])
+    judge ('diverged', 'critical', [
+        {'severity': 'critical', 'subject': 'disk', 'text': 'both written'},
+        {'severity': 'warning', 'subject': '<pool>', 'text': '91 %',
+         'affects': [far]}], ['a rebuild would not fit'])
+    shows ('#verdict.bad #problems .bad', 'critical disk: both written.')
+    shows ('#problems .warn', f'warning <pool>: 91 %. Affects {far}.')
+    shows ('#problems .idle', 'note a rebuild would not fit')
+    shows ('#others', '1 volume here, 1 on other hosts, 2 need attention')
+    shows ('#volumes li:nth-child(2) .state.bad', 'stopped')
+    shows ('#volumes .problem:not(:empty)', 'beta does not answer.')
+    picture ('verdict', True)
+    page.size (390, 844, True)
+    page.wait ('[...document.querySelectorAll ("#volumes li > :first-child")]'
+               '.every (name => name.offsetHeight < 50)')
+    page.size (1280, 800)
+
+    # An excuse hides the node's problem and its advice, also without a monitor.
+    answer ('status.json', {'reason': 'run duetctl resume', 'warnings': [],
+                            'problems': [{'text': 'one copy'}]})
+    for problems in [], None:
+        judge ('move', 'ok', problems, [f'causes: {problems}'])
+        page.wait (f'{text ("#problems")} === "note causes: {problems}"')
+        shows ('#verdict.idle #reason', 'expected: move in progress')
+
+    # The verdict does not know a node without a VOLUME.conf.
+    answer ('volumes.json', [])
+    answer ('host.json', {'problems': [], 'notes': [], 'states': {}})
+    shows ('#problems', 'problem one copy.')
+    shows ('#reason', 'Run duetctl resume')
 
     assert page.run ('window.sameLoad'), 'the page was loaded anew'
     assert not page.problems, page.problems
