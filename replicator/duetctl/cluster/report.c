@@ -474,7 +474,7 @@ add_hosts (const struct cluster *cluster, struct saved_view *view,
     add_margins (&own, host);
     if (!has_sender && report->has_monitor && !report->sends_no_mails) {
       has_sender = true;
-      view->mails_elsewhere = !is_me;
+      view->sender = lists_copy_text (is_me ? "" : host->name);
     }
     if (!is_me)
       findings_add_all_of_host (&view->monitor, &report->monitor, host->name);

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/host-names.h"
 #include "duetctl/commands.h"
 #include "duetctl/history/history.h"
 #include "duetctl/host/pool.h"
@@ -20,6 +21,18 @@ struct run {
   struct alerts *alerts;
   struct overview *overview;
 };
+
+/* The report of the cluster's sender outlasts its host. */
+static bool
+mails_elsewhere (const struct overview *overview)
+{
+  const char *sender = overview->sources.view.sender;
+
+  for (size_t i = 0; sender != NULL && i < overview->world.host_count; i++)
+    if (names_is_host (overview->world.hosts[i].name, sender))
+      return overview->world.hosts[i].is_up != FACT_NO;
+  return sender != NULL && sender[0] != '\0';
+}
 
 /* Sends a mail if one is due.  Two attempts are at least delay= apart.  Returns
  * the exit status.
@@ -38,8 +51,7 @@ report (const struct run *run)
   enum mail_result result = MAIL_OMITTED;
 
   if (run->settings->mails &&
-      (!run->overview->sources.view.mails_elsewhere ||
-       alerts_owe_mail (alerts)))
+      (!mails_elsewhere (run->overview) || alerts_owe_mail (alerts)))
     result = mail_send_alerts (run->settings, alerts) ? MAIL_SENT : MAIL_FAILED;
   alerts_record_mail (alerts, result);
   alerts_save (alerts, MONITOR_FOLDER);

@@ -52,19 +52,17 @@ SCHEMA_STRUCT (view_queue, OBJECT, FIELD_EXISTS (exists), FIELD_SOURCE (source),
 #undef SELF
 
 #define SELF saved_view
-SCHEMA_STRUCT (saved_view, OBJECT, FIELD_EXISTS (exists),
-               FIELD_OF (view_copies, volumes, "volumes",
-                         KNOWN_IF (has_volumes)),
-               FIELD_OF (view_node_map, nodes, "nodes"),
-               FIELD_OF (view_hosts, hosts, "hosts"),
-               FIELD_OF (view_jobs, jobs, "jobs", ALWAYS),
-               FIELD_OF (counts, progress, "progress"),
-               FIELD_OF (view_queue, queue, "queue"),
-               FIELD_OF (strings, hints, "hints", ALWAYS),
-               FIELD_RAW (spares, "spares"),
-               FIELD_OF (findings, findings, "problems", ALWAYS),
-               FIELD_OF (findings, monitor, "monitor", ALWAYS),
-               FIELD (mails_elsewhere, "mails_elsewhere"));
+SCHEMA_STRUCT (
+  saved_view, OBJECT, FIELD_EXISTS (exists),
+  FIELD_OF (view_copies, volumes, "volumes", KNOWN_IF (has_volumes)),
+  FIELD_OF (view_node_map, nodes, "nodes"),
+  FIELD_OF (view_hosts, hosts, "hosts"),
+  FIELD_OF (view_jobs, jobs, "jobs", ALWAYS),
+  FIELD_OF (counts, progress, "progress"),
+  FIELD_OF (view_queue, queue, "queue"),
+  FIELD_OF (strings, hints, "hints", ALWAYS), FIELD_RAW (spares, "spares"),
+  FIELD_OF (findings, findings, "problems", ALWAYS),
+  FIELD_OF (findings, monitor, "monitor", ALWAYS), FIELD (sender, "sender"));
 #undef SELF
 
 #define SELF view_member

@@ -60,7 +60,7 @@ struct saved_view {
   const char *spares;       /* NULL, or the text of duetctl/cluster/spares.h */
   struct findings findings; /* about the cluster itself */
   struct findings monitor;  /* of "duetctl monitor" on the other hosts */
-  bool mails_elsewhere;     /* another host sends the mails */
+  const char *sender;       /* the other host that sends the mails, or "" */
 };
 
 struct view_member {

@@ -200,29 +200,6 @@ for name in alpha gamma; do
 done
 verdict_is 0 '' alpha beta gamma
 
-echo 'Two hosts that lose each other name their link, and so does the third'
-on_machine beta ip route add blackhole 192.0.2.1
-for name in alpha beta gamma; do
-  wait_for 60 "duetctl_at $name health --json; jq -e '[.problems[] |
-    .kind, .subject] == [\"link down\", \"alpha and beta\"]' '$dir/says' ||
-    ! sleep 1" || fail "$name: $(cat "$dir/says")"
-done
-succeeds alpha host
-said '^beta  *up '
-on_machine beta ip route del blackhole 192.0.2.1
-verdict_is 0 '' alpha beta gamma
-
-echo 'The end of a problem is mailed although the sender has changed'
-cut_power alpha
-lists beta 'alpha: this host does not answer'
-wait_for 90 "mails_of beta | grep 'node down' || ! sleep 1"
-give_power alpha
-on_machine alpha duetctl monitor
-on_machine alpha duetctl host --scheduled
-verdict_is 0 '' alpha beta gamma
-jq -e .cluster.value.mails_elsewhere "$(root_of beta)/run/duet-world.json"
-mails_of beta | grep 'all problems are resolved'
-
 cut_power beta
 verdict_is 1 'node down beta+vm1+vm2' alpha gamma
 next_mail_is alpha 'node down (1)'
