@@ -54,7 +54,7 @@ all: $(PLUGIN) $(BUILD)/duetctl $(BUILD)/duetproxy $(BUILD)/nbdkit $(MAN)
 
 ## make demo           build, then demonstrate a failover
 demo: deps
-	@$(MAKE) demo-built
+	@$(MAKE) $(all_processors) demo-built
 
 ## make install        DESTDIR= prefix= plugindir= unitdir= completiondir=
 install: install-files

@@ -58,6 +58,7 @@ affected='
 # matching line counts.  After a run, $BUILD/logs/times has the real figures.
 costs='
   */test-hosts.sh     130
+  */*-no-alarm.sh     280
   */test-stored-pa*   170
   cluster/*           100
   packages/*           60
