@@ -97,8 +97,8 @@ lacks_only_restarted_copy (const struct world *world,
 
 /* ---------------------------------------------------------------- the whole */
 
-/* Is the cause anything but a stopped node, the host in maintenance, a host that
- * is back, or a link?  Nodes that have just started have no link either.
+/* Is the cause anything but a stopped node, the host in maintenance, a host
+ * that is back, or a link?  Nodes that have just started have no link either.
  */
 static bool
 has_fault (const struct world *world, const struct problem *problem)
