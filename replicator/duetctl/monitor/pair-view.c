@@ -75,8 +75,8 @@ add_host (struct saved_view *view, const char *host,
     cluster_view_add_node (view, row->name, host, &row->facts, 0);
 }
 
-/* OWN and OTHER are the answers of the two hosts.  The second one may have been
- * DUE in vain.
+/* OWN and OTHER are the answers of the two hosts.  If OTHER IS_DUE and missing,
+ * that is a finding.
  */
 static struct saved_view
 build_view (const struct volume_conf *pair, const struct pair_answer *own,
