@@ -357,7 +357,7 @@ find_peer_via (const struct command_line *line)
 {
   const char *via = line->options[OPTION_PEER_VIA];
 
-  if (via == NULL && line->socket == NULL && !is_given (line, OPTION_SECOND))
+  if (via == NULL && line->socket == NULL)
     via = remote_default_via ();
   return via != NULL && strcmp (via, "none") != 0 ? via : NULL;
 }

@@ -12,6 +12,7 @@
 #include "cluster/shutdown.h"
 #include "commands.h"
 #include "duetctl/volume/volumes.h"
+#include "commands/answers.h"
 #include "commands/audit.h"
 #include "host/files.h"
 #include "host/location.h"
@@ -308,6 +309,10 @@ main (int argc, char **argv)
     return shutdown_await_hosts ();
   if (argc == 2 && strcmp (argv[1], SHUTDOWN_STEP) == 0)
     return shutdown_await_peers ();
+  int status = answers_run (argv + 1);
+
+  if (status != -1)
+    return finish (status);
   audit_remember (argc, argv);
   return means_health (argv) ? commands_guard_health (run_arguments, argc, argv)
                              : run_arguments (argc, argv);

@@ -114,14 +114,19 @@ WRAP (struct run_capture, run_capture_start, const char *const *words,
                                .limit_ms = limit_ms };
 }
 
-WRAP (char *, run_capture_end, struct run_capture call)
+WRAP (char *, run_capture_result, struct run_capture call, int *status)
 {
   struct process *process = process_find (call.child);
-  int status = await_end (process, call.limit_ms);
 
-  if (status == PEER_LOST && call.child != 0)
+  *status = await_end (process, call.limit_ms);
+  if (*status == PEER_LOST && call.child != 0)
     fprintf (stderr, "ssh: a step gets no answer\n");
-  return status == EXIT_OK ? pipe_take (process->output) : NULL;
+  return *status == EXIT_OK ? pipe_take (process->output) : NULL;
+}
+
+WRAP (char *, run_capture_end, struct run_capture call)
+{
+  return run_capture_result (call, &(int){ 0 });
 }
 
 WRAP (char *, run_capture, const char *const *words, const char *input,

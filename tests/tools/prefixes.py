@@ -23,7 +23,8 @@ ESTABLISHED = {
     "replicator/node/control/snapshots.c": ["answer"],
     "replicator/node/core/structures/bitmaps-regions.c": ["bitmaps"],
     "replicator/node/core/structures/range-locks.c": ["ranges"],
-    "replicator/duetctl": ["run"],  # run_NAME is the command NAME
+    # run_NAME is the command NAME, and answer_NAME handles the request NAME.
+    "replicator/duetctl": ["run", "answer"],
     "replicator/duetctl/host/find-node.c": ["find_future_node"],
     "replicator/duetctl/host/volumes.c": ["is_volume"],
     "replicator/shared/format/generation.c": ["gen"],

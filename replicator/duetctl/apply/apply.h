@@ -284,10 +284,8 @@ bool step_survey (struct apply *apply, const char *volume);
  * This command does their work.  Returns false after printing an error.
  */
 bool step_replace_tasks (struct apply *apply);
-/* Answers the request of the other host on standard input.  Returns the exit
- * status.
- */
-int step_answer (void);
+/* The handler of each step that another host has sent. */
+int step_answer (struct step_request *request);
 
 /* ----------------------------------------------------------- shared files */
 

@@ -35,7 +35,7 @@ struct work {
 };
 
 static bool
-run_step (const struct work *work, int node, const char *step)
+run_step (const struct work *work, int node, enum request_id step)
 {
   return step_run (work->apply, work->volume.hosts[node],
                    (struct step_request){ .step = step, .volume = work->name });
@@ -88,9 +88,9 @@ confirm_copy (const struct work *work, const struct node_status *status)
   if (!flags_is_set (work->apply->confirmed, work->name))
     return true;
   if (status->reason == REASON_BLANK_THERE_NOT_CHOSEN)
-    return run_step (work, OWN_NODE, "promote");
+    return run_step (work, OWN_NODE, REQ_PROMOTE);
   if (status->reason == REASON_BLANK_HERE_NOT_CHOSEN)
-    return run_step (work, PEER_NODE, "promote");
+    return run_step (work, PEER_NODE, REQ_PROMOTE);
   return true;
 }
 
@@ -220,7 +220,7 @@ converge_stops_both (const struct apply *apply,
 static bool
 start_missing (const struct work *work, int node)
 {
-  return work->volume.entries[node]->runs || run_step (work, node, "start");
+  return work->volume.entries[node]->runs || run_step (work, node, REQ_START);
 }
 
 /* Must the proxy of VOLUME on HOST read its settings or its key again? */
@@ -250,7 +250,7 @@ reload_proxies (const struct work *work)
     if (needs_reload (work->apply, &work->volume, host) &&
         !step_run (
           work->apply, host,
-          (struct step_request){ .step = "reload", .volume = work->name }))
+          (struct step_request){ .step = REQ_RELOAD, .volume = work->name }))
       return false;
   return true;
 }
@@ -269,14 +269,14 @@ restart_together (const struct work *work)
   bool stops = survey_needs_restart (work->volume.entries[standby]);
   bool done;
 
-  if (stops && !run_step (work, standby, "stop"))
+  if (stops && !run_step (work, standby, REQ_STOP))
     return false;
   done = (!survey_needs_restart (work->volume.entries[server]) ||
-          run_step (work, server, "restart")) &&
+          run_step (work, server, REQ_RESTART)) &&
     start_missing (work, server) &&
     new_etcd_release (work->apply, &work->volume);
   /* The standby starts also after an error, so that clients can use it. */
-  return (stops ? run_step (work, standby, "start")
+  return (stops ? run_step (work, standby, REQ_START)
                 : start_missing (work, standby)) &&
     reload_proxies (work) && done;
 }
@@ -318,7 +318,7 @@ static bool
 restart_one (const struct work *work, int node)
 {
   return !survey_needs_restart (work->volume.entries[node]) ||
-    (switch_to (work, peer_of (node)) && run_step (work, node, "restart") &&
+    (switch_to (work, peer_of (node)) && run_step (work, node, REQ_RESTART) &&
      wait_in_sync (work));
 }
 
@@ -351,7 +351,7 @@ store_conf (const struct work *work, int node)
   if (!volume->exists)
     volume = work->volume.entries[peer_of (node)];
   return step_run (work->apply, work->volume.hosts[node],
-                   (struct step_request){ .step = "conf",
+                   (struct step_request){ .step = REQ_STORE_CONF,
                                           .volume = work->name,
                                           .text = volume->text });
 }
@@ -433,7 +433,7 @@ static bool
 converge_only_node (const struct work *work)
 {
   if (survey_needs_restart (work->volume.entries[OWN_NODE]) &&
-      !run_step (work, OWN_NODE, "restart"))
+      !run_step (work, OWN_NODE, REQ_RESTART))
     return false;
   /* The key may be reserved for a superseded copy whose node still runs. */
   if (!new_etcd_release (work->apply, &work->volume))

@@ -72,7 +72,7 @@ static bool
 converge_all (struct apply *apply, struct pairs *names)
 {
   const struct step_request store = {
-    .step = "files",
+    .step = REQ_STORE_FILES,
     .files = apply->files,
     .keeps_edits = apply->change->request.kind == REQUEST_RESUME,
   };

@@ -21,7 +21,8 @@ store_file (struct apply *apply, const struct instance *instance,
   struct pair file = { instance->path, text };
 
   return step_run_all (
-    apply, (struct step_request){ .step = "files", .files = { &file, 1 } });
+    apply,
+    (struct step_request){ .step = REQ_STORE_FILES, .files = { &file, 1 } });
 }
 
 static bool
@@ -85,8 +86,9 @@ instance_remove (struct apply *apply, const struct instance *instance)
     instance_remove_witness (instance);
   /* This host is last, because a repeated command starts from its files. */
   for (size_t i = 1; i < apply->host_count; i++)
-    if (!step_run (apply, &apply->hosts[i],
-                   (struct step_request){ .step = "forget", .witness = id }))
+    if (!step_run (
+          apply, &apply->hosts[i],
+          (struct step_request){ .step = REQ_FORGET_ETCD, .witness = id }))
       return false;
   return instance_delete_file (id);
 }
@@ -171,7 +173,8 @@ instance_use (struct apply *apply, const struct instance *instance)
     format_append (&text, CLUSTER_LINE);
   apply->changes_witness = true;
   waiting_set_step ("testing etcd from each host");
-  return step_run_all (apply,
-                       (struct step_request){ .step = "etcd", .pair = text }) &&
+  return step_run_all (
+           apply,
+           (struct step_request){ .step = REQ_CHECK_ETCD, .pair = text }) &&
     apply_use_pair (apply, text);
 }

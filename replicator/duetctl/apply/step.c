@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * step.c: the steps of "duetctl apply" on one host.  Each step can be repeated.
- * The other host gets its request as the standard input of "duetctl apply
- * --second".
+ * run/request-table.h lists them.
  */
 #include "apply.h"
 #include "duetctl/host/applied.h"
@@ -31,9 +30,32 @@ check_ports (const char *name, const char *path, const char *text)
   return taken == 0;
 }
 
-static bool
-store_conf (const char *name, const char *text)
+static const char *
+volume_of (const struct step_request *request)
 {
+  return request->volume != NULL ? request->volume : "-";
+}
+
+static bool
+store_files (const struct step_request *request)
+{
+  bool is_stored = applied_store (request->files, request->keeps_edits);
+
+  units_start_page ();
+  return is_stored;
+}
+
+static bool
+end_task (const struct step_request *)
+{
+  task_end (PAIR_NAME, TASK_APPLY);
+  return true;
+}
+
+static bool
+store_conf (const struct step_request *request)
+{
+  const char *name = volume_of (request), *text = request->text;
   CLEANUP_FREE char *path = conf_path (name);
 
   return path != NULL && text != NULL &&
@@ -42,9 +64,39 @@ store_conf (const char *name, const char *text)
 }
 
 static bool
-check_etcd (const char *text)
+start_node (const struct step_request *request)
 {
-  CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
+  return units_start (volume_of (request)) == EXIT_OK;
+}
+
+static bool
+stop_node (const struct step_request *request)
+{
+  return units_run_job ("stop", "duet", volume_of (request));
+}
+
+static bool
+restart_node (const struct step_request *request)
+{
+  return units_run_job ("restart", "duet", volume_of (request));
+}
+
+static bool
+reload_proxy (const struct step_request *request)
+{
+  return units_reload_proxy_patiently (volume_of (request));
+}
+
+static bool
+promote_node (const struct step_request *request)
+{
+  return ask_volume_promote (volume_of (request));
+}
+
+static bool
+check_etcd (const struct step_request *request)
+{
+  CLEANUP_CONF struct volume_conf *pair = edit_parse (request->pair);
 
   return pair != NULL && survey_check_etcd (pair);
 }
@@ -53,8 +105,9 @@ check_etcd (const char *text)
  * restored to a time when that etcd was incomplete.
  */
 static bool
-forget_instance (const char *id, bool keeps_file)
+forget_etcd (const struct step_request *request)
 {
+  const char *id = request->witness;
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   struct instance used;
 
@@ -62,58 +115,23 @@ forget_instance (const char *id, bool keeps_file)
       instance_read (conf_value (pair, "etcd-ca"), &used) &&
       strcmp (used.id, id) == 0)
     return true;
-  return keeps_file ? instance_remove_member (id) : instance_delete_file (id);
-}
-
-static const char *
-volume_of (const struct step_request *request)
-{
-  return request->volume != NULL ? request->volume : "-";
-}
-
-/* Carries out any step but the survey. */
-static bool
-carry_out (const struct step_request *request)
-{
-  const char *step = request->step, *name = volume_of (request);
-
-  if (strcmp (step, "files") == 0) {
-    bool is_stored = applied_store (request->files, request->keeps_edits);
-
-    units_start_page ();
-    return is_stored;
-  }
-  if (strcmp (step, "replace") == 0) {
-    task_end (PAIR_NAME, TASK_APPLY);
-    return true;
-  }
-  if (strcmp (step, "conf") == 0)
-    return store_conf (name, request->text);
-  if (strcmp (step, "start") == 0)
-    return units_start (name) == EXIT_OK;
-  if (strcmp (step, "stop") == 0 || strcmp (step, "restart") == 0)
-    return units_run_job (step, "duet", name);
-  if (strcmp (step, "reload") == 0)
-    return units_reload_proxy_patiently (name);
-  if (strcmp (step, "promote") == 0)
-    return ask_volume_promote (name);
-  if (strcmp (step, "etcd") == 0)
-    return check_etcd (request->pair);
-  if (strcmp (step, "forget") == 0)
-    return forget_instance (request->witness, request->keeps_file);
-  complain ("apply: the step \"%s\" is unknown here.  Install the same version "
-            "on both hosts.",
-            step);
-  return false;
+  return request->keeps_file ? instance_remove_member (id)
+                             : instance_delete_file (id);
 }
 
 /* The answer does not exist if the step has failed. */
 static struct surveyed_host
 ask_here (const struct step_request *request)
 {
-  if (strcmp (request->step, "survey") == 0)
+  static bool (*const steps[REQ_COUNT]) (const struct step_request *) = {
+#define ROW(...)
+#define STEP(id, name, function, old) [REQ_##id] = function,
+#include "duetctl/run/request-table.h"
+  };
+
+  if (request->step == REQ_SURVEY)
     return survey_host (request);
-  return (struct surveyed_host){ .exists = carry_out (request) };
+  return (struct surveyed_host){ .exists = steps[request->step](request) };
 }
 
 /* A node of a cluster must not start while its host sets the files aside.  On
@@ -123,8 +141,7 @@ static struct surveyed_host
 answer_other_host (const struct step_request *request)
 {
   const char *name = volume_of (request);
-  bool starts = strcmp (request->step, "start") == 0 ||
-    strcmp (request->step, "restart") == 0;
+  bool starts = request->step == REQ_START || request->step == REQ_RESTART;
   CLEANUP_CONF struct volume_conf *conf = starts ? volume_read_conf (name)
                                                  : NULL;
 
@@ -136,12 +153,9 @@ answer_other_host (const struct step_request *request)
 }
 
 int
-step_answer (void)
+step_answer (struct step_request *request)
 {
-  AUTO (step_request, request) = {};
-
-  remote_read_input (AS (step_request, &request));
-  AUTO (step_reply, reply) = { .host = answer_other_host (&request) };
+  AUTO (step_reply, reply) = { .host = answer_other_host (request) };
 
   terminal_show_json (AS (step_reply, &reply));
   return EXIT_OK;
@@ -155,7 +169,7 @@ ask_host (struct apply *apply, const struct apply_host *host,
 
   if (host == apply->hosts)
     return ask_here (request);
-  if (!remote_send (apply->peer_via, host->node, WORDS ("apply", "--second"),
+  if (!request_ask (apply->peer_via, host->node, request->step,
                     AS (step_request, request), AS (step_reply, &reply))) {
     apply->peer_is_lost = true;
     complain ("%s does not answer \"duetctl apply\".  Check that it runs, and "
@@ -190,7 +204,7 @@ step_replace_tasks (struct apply *apply)
 {
   apply_foreach (host, apply)
     if (host != apply->hosts && host->survey.is_applying &&
-        !step_run (apply, host, (struct step_request){ .step = "replace" }))
+        !step_run (apply, host, (struct step_request){ .step = REQ_END_APPLY }))
       return false;
   return true;
 }
@@ -213,7 +227,7 @@ step_survey (struct apply *apply, const char *volume)
   bool etcd_moves = apply->has_new_addresses ||
     (apply->has_lost_etcd && !apply->change->has_begun);
   const struct step_request request = {
-    .step = "survey",
+    .step = REQ_SURVEY,
     .files = apply->files,
     .volume = volume != NULL ? volume : apply->volume,
     .setting = apply->setting,

@@ -9,8 +9,7 @@
 #define OPTIONAL .keeps_null = true
 
 #define SELF step_request
-SCHEMA_STRUCT (step_request, OBJECT, FIELD (step, "step"),
-               FIELD (volume, "volume", OPTIONAL),
+SCHEMA_STRUCT (step_request, OBJECT, FIELD (volume, "volume", OPTIONAL),
                FIELD_CONTENT (setting, "setting", OPTIONAL),
                FIELD_CONTENT (text, "text", OPTIONAL),
                FIELD_CONTENT (pair, "pair"), FIELD (witness, "witness"),

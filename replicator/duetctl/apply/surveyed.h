@@ -6,17 +6,17 @@
 #define DUET_DUETCTL_SURVEYED_H
 
 #include "duetctl/host/host.h"
+#include "duetctl/run/request.h"
 
-/* Each step uses only some of the fields.  step.c has the names of the steps.
- */
+/* Each step uses only some of the fields. */
 struct step_request {
-  const char *step;
-  const char *volume;  /* NULL: a survey of all volumes */
-  const char *setting; /* NULL, or the line that the surveyed volume gets */
-  const char *text;    /* of VOLUME.conf; may be NULL */
-  const char *pair;    /* the text of pair.conf */
-  const char *witness; /* the id of an instance of etcd */
-  struct pairs files;  /* their texts, by path */
+  enum request_id step; /* a STEP of run/request-table.h */
+  const char *volume;   /* NULL: a survey of all volumes */
+  const char *setting;  /* NULL, or the line that the surveyed volume gets */
+  const char *text;     /* of VOLUME.conf; may be NULL */
+  const char *pair;     /* the text of pair.conf */
+  const char *witness;  /* the id of an instance of etcd */
+  struct pairs files;   /* their texts, by path */
   bool keeps_edits, keeps_file;
   bool etcd_moves; /* the command tests the next etcd itself */
 };

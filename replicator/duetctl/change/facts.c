@@ -10,6 +10,7 @@
 #include "change.h"
 #include "conf/inherit.h"
 #include "duetctl/volume/create.h"
+#include "duetctl/run/request.h"
 #include "format/generation.h"
 #include "version.h"
 
@@ -400,13 +401,17 @@ static struct run_capture
 start_survey (const struct change *change, size_t i)
 {
   const struct remote_target *target = &change->targets[i];
+  const char *words[8] = { "describe" };
 
   if (change->is_lost[i] ||
       (target->node != NULL &&
        remote_reach (target->via, target->node) != PEER_READY))
     return (struct run_capture){ .child = 0 };
-  return remote_script_start (
-    target, script, WORDS ("describe", i > 0 ? "list" : NULL), DESCRIBE_MS);
+  const char *const *listing = request_words (REQ_COPIES, NO_STRUCT);
+
+  for (size_t n = 0; i > 0 && listing[n] != NULL; n++)
+    words[1 + n] = listing[n];
+  return remote_script_start (target, script, words, DESCRIBE_MS);
 }
 
 bool

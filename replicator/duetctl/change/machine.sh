@@ -69,13 +69,14 @@ describe_logins ()
       $logins
 }
 
-# describe [list]: prints the lines that facts.c reads.
+# describe [WORD...]: prints the lines that facts.c reads.  With these words,
+# duetctl lists the copies.
 describe ()
 {
   local id bound boot file
   # The nodes are asked meanwhile.
   exec 3< <(exec 2> /dev/null < /dev/null
-    (($# == 0)) || duetctl list --json --second)
+    (($# == 0)) || duetctl "$@")
   echo "name ${DUET_NODE:-$HOSTNAME}"
   # A clone differs in the first, and a container in the second.
   read -r boot < /proc/sys/kernel/random/boot_id

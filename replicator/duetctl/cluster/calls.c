@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * calls.c: sends requests to the other hosts.  host-commands.c answers them.
+ * calls.c: sends requests to the other hosts of a cluster.
  */
 #include "duetctl/host/await.h"
 #include "duetctl/run/reach.h"
@@ -54,25 +54,17 @@ calls_ask (const struct volume_conf *pair, const struct conf_node *node,
            const struct request *request, struct schema_ref answer)
 {
   char host[CONF_HOST];
-  bool answers;
 
   if (!check_node (pair, node))
     return false;
-  if (node - pair->nodes == conf_this_node (pair, host)) {
-    CLEANUP_FREE char *input = schema_dump (AS (request, request));
+  bool is_here = node - pair->nodes == conf_this_node (pair, host);
 
-    answers = remote_send_end (
-      run_capture_start (WORDS ("duetctl", "host", "--second"), input, false,
-                         0),
-      answer);
-  }
-  else
-    answers = request_send (pair, node, request, answer);
-  return answers ||
+  return request_ask (volume_via (pair), is_here ? NULL : node, request->id,
+                      AS (request, request), answer) ||
     fail_with (false,
                "the step \"%s\" has failed on %s.  Check that it is up, "
                "and has the same version of duet.",
-               request->step, node->name);
+               request_rows[request->id].name, node->name);
 }
 
 static bool
@@ -90,10 +82,9 @@ bool
 calls_sync_all (struct cluster *cluster, const char *key)
 {
   const struct volume_conf *pair = cluster->pair;
-  struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
+  struct request_call calls[CONF_HOSTS] = {};
   bool has_part[CONF_HOSTS] = { false };
-  const struct request request = { "sync", .key = key };
-  CLEANUP_FREE char *input = schema_dump (AS (request, &request));
+  const struct request request = { .key = key };
   bool good;
 
   /* After a change of hosts, the new etcd has no reports yet. */
@@ -107,8 +98,8 @@ calls_sync_all (struct cluster *cluster, const char *key)
       continue;
     has_part[node - pair->nodes] = key[0] == '\0' ||
       entry_has_host (cluster_entry (cluster, key), host->id);
-    calls[node - pair->nodes] = remote_send_start (volume_via (pair), node,
-                                                   REQUEST_COMMAND, input);
+    calls[node - pair->nodes] = request_start (
+      volume_via (pair), node, REQ_SYNC, AS (request, &request));
   }
   good = sync_changes (cluster, key) &&
     check_errors (cluster_host_name (cluster, cluster->me), cluster->errors,
@@ -116,7 +107,7 @@ calls_sync_all (struct cluster *cluster, const char *key)
   for (int i = 0; i < pair->node_count; i++) {
     AUTO (pairs, errors) = {};
 
-    remote_send_end (calls[i], AS (pairs, &errors));
+    request_end (&calls[i], AS (pairs, &errors));
     if (!check_errors (pair->nodes[i].name, errors, key) && has_part[i])
       good = false;
   }
@@ -185,9 +176,8 @@ calls_confirm_names (const struct cluster *cluster)
     AUTO (cluster_record, record) = {};
 
     if (reach_has_ssh (node) &&
-        request_send (cluster->pair, node,
-                      &(struct request){ .step = "record" },
-                      AS (cluster_record, &record)) &&
+        request_ask (volume_via (cluster->pair), node, REQ_RECORD, NO_STRUCT,
+                     AS (cluster_record, &record)) &&
         record.revision > newest.revision)
       cluster_record_set (&newest, &record);
   }

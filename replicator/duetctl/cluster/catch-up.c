@@ -263,7 +263,6 @@ catch_up_fetch (void)
   const struct volume_conf *pair = cluster.pair;
   AUTO (request_etcd, etcd) = describe_etcd (pair);
   const struct request request = {
-    .step = "files",
     .host = cluster.me,
     .etcd = etcd,
     .host_count = (uint64_t) pair->node_count,
@@ -276,7 +275,8 @@ catch_up_fetch (void)
 
     /* pair.conf may still list a host that is retired. */
     if (record_find_name (node->name) != NULL && reach_has_ssh (node))
-      request_send (pair, node, &request, AS (request_offer, &offer));
+      request_ask (volume_via (pair), node, REQ_NEWER_FILES,
+                   AS (request, &request), AS (request_offer, &offer));
     if (offer.files.count == 0 || offer.etcd.ca == NULL ||
         offer.host_list.id != record_stored ()->id)
       continue;

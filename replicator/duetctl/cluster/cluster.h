@@ -19,8 +19,7 @@
 #include "duetctl/volume/volumes.h"
 #include "gateway.h"
 #include "health/world-parse.h"
-#include "reported.h"
-#include "request.h"
+#include "replies.h"
 
 VECTOR (advice_list, struct advice *);
 
@@ -222,7 +221,7 @@ const struct conf_node *calls_node (const struct cluster *cluster,
 bool calls_confirm_host (struct cluster *cluster, int host);
 /* Returns false after printing an error if pair.conf lacks HOST. */
 bool calls_check_host (const struct cluster *cluster, int host);
-/* Sends REQUEST to "duetctl host --second" on NODE, which may be this host. */
+/* Sends REQUEST to NODE, which may be this host. */
 bool calls_ask (const struct volume_conf *pair, const struct conf_node *node,
                 const struct request *request, struct schema_ref answer);
 /* Lets all hosts that answer follow the record, and reads their new reports.

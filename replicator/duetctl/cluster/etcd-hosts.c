@@ -198,7 +198,7 @@ newest_record (struct apply *apply, struct cluster_record *newest)
     AUTO (cluster_record, copy) = {};
 
     if (!calls_ask (apply->pair, host->node,
-                    &(struct request){ .step = "record" },
+                    &(struct request){ .id = REQ_RECORD },
                     AS (cluster_record, &copy)))
       return false;
     if (copy.revision > newest->revision)
@@ -367,7 +367,7 @@ join_all (const struct apply *apply)
 
   if (apply->change->request.kind == REQUEST_SETUP)
     list_hosts (apply, &logins);
-  return ask_all (apply, &(struct request){ "join", .logins = logins });
+  return ask_all (apply, &(struct request){ REQ_JOIN, .logins = logins });
 }
 
 /* A removed host may have returned, and may be in sync again.  It would take
@@ -421,7 +421,7 @@ close_record (struct apply *apply, struct cluster_record *record, bool gives_up,
     return false;
   if (gives_up && *is_intact && !fence_dropped_copies (cluster.pair, record))
     return false;
-  if (!ask_all (apply, &(struct request){ "follow", .record = *record }))
+  if (!ask_all (apply, &(struct request){ REQ_FOLLOW, .record = *record }))
     return false;
   record->is_frozen = false;
   record->revision++;

@@ -269,7 +269,7 @@ stop_previous (struct apply *apply, const char *id)
   apply->has_stopped_etcd = step_run_all (
     apply,
     (struct step_request){
-      .step = "forget", .witness = id, .keeps_file = true });
+      .step = REQ_FORGET_ETCD, .witness = id, .keeps_file = true });
   return apply->has_stopped_etcd;
 }
 

@@ -92,8 +92,7 @@ has_files (const struct volume_conf *pair, const struct record_host *host)
   const struct conf_node *node = volume_find_node (pair, host->name);
 
   return reach_has_ssh (node) &&
-    remote_ask_quietly (volume_via (pair), node,
-                        WORDS ("host", "--second", "--unused"), NO_STRUCT);
+    request_ask (volume_via (pair), node, REQ_USED, NO_STRUCT, NO_STRUCT);
 }
 
 static void
@@ -228,7 +227,7 @@ advance (const struct volume_conf *pair, const struct conf_node *node)
   struct request_advance answer = {};
 
   complain_silence (true);
-  calls_ask (pair, node, &(struct request){ .step = "advance" },
+  calls_ask (pair, node, &(struct request){ .id = REQ_ADVANCE },
              AS (request_advance, &answer));
   complain_silence (false);
   if (answer.is_locked)

@@ -42,7 +42,7 @@ reads_all (const struct cluster *cluster, const char *key,
     complain_silence (true);
     bool answers = calls_ask (
       cluster->pair, keeper,
-      &(struct request){ "scan", .key = key, .offset = scan.offset },
+      &(struct request){ REQ_SCAN, .key = key, .offset = scan.offset },
       AS (request_scan, &scan));
 
     complain_silence (false);

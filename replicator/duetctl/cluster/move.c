@@ -364,7 +364,7 @@ stop_node (struct move *move, struct byte_ranges *ranges)
 static bool
 commit (const struct move *move)
 {
-  const struct request request = { "commit", .key = move->change.key,
+  const struct request request = { REQ_COMMIT, .key = move->change.key,
                                    .serial = move->change.serial,
                                    .paused = move->change.paused };
 

@@ -104,16 +104,19 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   struct transfer *transfer = calloc (1, sizeof *transfer);
   const struct timeval limit = { .tv_sec = LIMIT_SILENT_MS / 1000 };
+  const struct conf_node *node = calls_node (cluster,
+                                             view_host (cluster, change->to));
+  const struct request request = { .key = change->key,
+                                   .serial = change->serial };
   int ends[2];
 
   if (transfer == NULL ||
       socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
     abort ();
-  transfer->ssh = remote_start_node (
-    volume_via (conf), calls_node (cluster, view_host (cluster, change->to)),
-    WORDS ("move", change->key, "--second",
-           files_text ("--number=%" PRIu64, change->serial)),
-    ends[1]);
+  transfer->ssh = request_check_release (volume_via (conf), node)
+    ? request_open (volume_via (conf), node, REQ_RECEIVE_COPY,
+                    AS (request, &request), ends[1], -1)
+    : -1;
   close (ends[1]);
   setsockopt (ends[0], SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
   setsockopt (ends[0], SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);

@@ -213,8 +213,6 @@ run_apply (const struct command_line *line)
   struct apply apply = { .change = &change, .leave_etcd = etcd_move_key };
   int status;
 
-  if (is_given (line, OPTION_SECOND))
-    return step_answer ();
   change.context = &apply;
   status = apply_change (&apply, line);
   if (status == EXIT_OK && change.needs_witness)

@@ -41,9 +41,9 @@ is_among (const struct command_line *line, const char *const *names)
 static bool
 is_routine (const struct command_line *line)
 {
-  static const enum option_id options[] = { OPTION_SCHEDULED, OPTION_SECOND,
-                                            OPTION_REFRESH,   OPTION_DRY_RUN,
-                                            OPTION_IF_NEEDED, OPTION_PROXY };
+  static const enum option_id options[] = { OPTION_SCHEDULED, OPTION_REFRESH,
+                                            OPTION_DRY_RUN, OPTION_IF_NEEDED,
+                                            OPTION_PROXY };
 
   for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
     if (is_given (line, options[i]))

@@ -6,6 +6,7 @@
 #include "duetctl/monitor/pair-view.h"
 #include "health/mirrors.h"
 #include "duetctl/status/status.h"
+#include "duetctl/commands/answers.h"
 
 enum { NAMES_SHOWN = 4 };
 
@@ -124,6 +125,18 @@ show_verdict (const struct world *world, const struct verdict *verdict)
 }
 
 int
+answer_health (struct request *)
+{
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
+
+  if (!check_this_host (&overview.sources, &volumes, false))
+    return EXIT_REFUSED;
+  pair_view_answer (&overview.sources);
+  return EXIT_OK;
+}
+
+int
 run_health (const struct command_line *line)
 {
   CLEANUP_OVERVIEW struct overview overview = overview_begin ();
@@ -134,13 +147,8 @@ run_health (const struct command_line *line)
                       "health judges all volumes, and takes no socket.  For "
                       "one node, run duetctl status -s %s.",
                       line->socket);
-  if (!check_this_host (&overview.sources, &volumes,
-                        !is_given (line, OPTION_SECOND)))
+  if (!check_this_host (&overview.sources, &volumes, true))
     return SEVERITY_UNKNOWN;
-  if (is_given (line, OPTION_SECOND)) {
-    pair_view_answer (&overview.sources);
-    return EXIT_OK;
-  }
   all_hosts_judge (&overview, &volumes,
                    pair_view_login (overview.sources.pair));
   if (is_given (line, OPTION_JSON))

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * history.c: "duetctl history" lists the events of all hosts.  The other hosts
- * answer "history --second".  Its input has the time "since_s" of the events to
- * return, or the "events" to store.
+ * history.c: "duetctl history" lists the events of all hosts.
  */
 #include <time.h>
 
@@ -11,6 +9,7 @@
 #include "duetctl/output/table.h"
 #include "health/silent-hosts.h"
 #include "duetctl/history/history.h"
+#include "duetctl/commands/answers.h"
 
 enum { ANSWER_MS = 40000 };
 
@@ -113,18 +112,20 @@ read_since (uint64_t since_s, struct history_events *events)
     events, NULL);
 }
 
-static int
-answer_other_host (void)
+int
+answer_store_events (struct history_message *request)
 {
-  AUTO (history_message, request) = {};
+  pair_view_note_news ();
+  return history_store_copies (request->events) ? answers_reply_empty ()
+                                                : EXIT_REFUSED;
+}
+
+int
+answer_events (struct history_message *request)
+{
   AUTO (history_message, answer) = { .has_events = true };
 
-  remote_read_input (AS (history_message, &request));
-  if (request.has_events) {
-    pair_view_note_news ();
-    return history_store_copies (request.events) ? EXIT_OK : EXIT_REFUSED;
-  }
-  if (!read_since (request.since_s, &answer.events))
+  if (!read_since (request->since_s, &answer.events))
     return EXIT_REFUSED;
   CLEANUP_FREE char *text = schema_dump (AS (history_message, &answer));
 
@@ -140,32 +141,29 @@ ask_other_hosts (const struct volume_conf *pair, const char *via,
                  uint64_t since_s, struct history_events *events)
 {
   struct silent_hosts silent = silent_hosts_find (pair);
-  CLEANUP_FREE char *request = schema_dump (
-    AS (history_message, &(struct history_message){ .since_s = since_s }));
-  struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
+  const struct history_message request = { .since_s = since_s };
+  struct request_call calls[CONF_HOSTS] = {};
   struct strings missing = {};
 
   complain_silence (true);
-  volume_foreach_other (node, pair) {
-    const char *const *command = via != NULL &&
-        !silent_hosts_have (&silent, node->name)
-      ? remote_command (via, node, WORDS ("history", "--second"))
-      : NULL;
-
-    if (command != NULL)
-      calls[node - pair->nodes] = run_capture_start (command, request, true,
-                                                     ANSWER_MS);
-  }
+  volume_foreach_other (node, pair)
+    if (via != NULL && !silent_hosts_have (&silent, node->name))
+      calls[node - pair->nodes] = request_start (
+        via, node, REQ_EVENTS, AS (history_message, &request));
   volume_foreach_other (node, pair) {
     AUTO (history_message, answer) = {};
 
-    remote_send_end (calls[node - pair->nodes], AS (history_message, &answer));
+    calls[node - pair->nodes].program.limit_ms = ANSWER_MS;
+    request_end (&calls[node - pair->nodes], AS (history_message, &answer));
     vector_foreach (event, answer.events)
       history_add (events, *event);
     if (!answer.has_events)
       lists_add_text (&missing, "%s", node->name);
   }
   complain_silence (false);
+  volume_foreach_other (node, pair)
+    if (calls[node - pair->nodes].is_unknown)
+      request_report_release (node->name);
   return missing;
 }
 
@@ -205,8 +203,6 @@ run_history (const struct command_line *line)
   CLEANUP_CONF struct volume_conf *pair = NULL;
   struct filter filter;
 
-  if (is_given (line, OPTION_SECOND))
-    return answer_other_host ();
   if (!read_filter (line, &filter))
     return EXIT_USAGE;
   if (is_volume (PAIR_NAME) && (pair = conf_files_read_pair ()) == NULL)

@@ -444,8 +444,6 @@ run_apply_to_hosts (const struct command_line *line)
   bool has_run = false;
   int status;
 
-  if (is_given (line, OPTION_SECOND))
-    return run_apply (line);
   /* A file from --from would undo what these steps do to pair.conf. */
   if (edited == path &&
       (status = finish_earlier_change (line, &has_run)) != EXIT_OK)

@@ -1,21 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * host-commands.c: "duetctl host" and "duetctl move".  The first one lists the
- * hosts.  With --scheduled, it is the run of duet-cluster.timer.  With
- * --second, it answers a request of calls.c.
+ * hosts.  With --scheduled, it is the run of duet-cluster.timer.
  */
 #include "duetctl/output/table.h"
 #include "duetctl/cluster/catch-up.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/monitor/all-hosts.h"
-#include "duetctl/host/location.h"
 #include "duetctl/host/maintenance.h"
-#include "duetctl/host/notice.h"
 #include "duetctl/host/pool-health.h"
-#include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
-#include "duetctl/status/clients.h"
 #include "duetctl/cluster/host-change.h"
 #include "duetctl/cluster/members.h"
 #include "duetctl/cluster/queue.h"
@@ -116,173 +111,6 @@ run_scheduled (void)
   return has_new_files ? run_once (&has_new_files) : status;
 }
 
-/* ---------------------------------------------------------- the other hosts */
-
-/* Each step prints its answer, or returns false. */
-static bool
-reply (struct schema_ref answer)
-{
-  terminal_show_json (answer);
-  return true;
-}
-
-#define reply_empty() reply (AS (pairs, &(struct pairs){}))
-
-static bool
-join (struct cluster_hosts logins)
-{
-  if (logins.count > 0 &&
-      !files_save (CLUSTER_LOGINS, AS (cluster_hosts, &logins)))
-    return false;
-  return units_set_enabled (WORDS ("--now", "duet-cluster.timer"), true);
-}
-
-/* A host that is about to join has nothing to follow yet. */
-static bool
-follow (struct cluster *cluster, const struct cluster_record *record)
-{
-  CLEANUP_CLOSE int lock = sync_lock ();
-
-  if (!cluster_exists ())
-    return reply_empty ();
-  if (lock == -1 || !cluster_connect (cluster, conf_files_read_pair (), NULL))
-    return false;
-  cluster_record_set (&cluster->record, record);
-  sync_volumes (cluster);
-  vector_foreach (error, cluster->errors)
-    complain ("on %s: %s", cluster_host_name (cluster, cluster->me),
-              error->value);
-  return reply (AS (pairs, &cluster->errors));
-}
-
-static bool
-show_record (void)
-{
-  AUTO (cluster_record, record) = cluster_record_load ();
-
-  return record.exists ? reply (AS (cluster_record, &record)) : reply_empty ();
-}
-
-static bool
-list_remains (struct cluster *cluster)
-{
-  AUTO (request_remains, remains) = {};
-  struct copy_contents contents;
-
-  cluster->record = cluster_record_load ();
-  vector_foreach (entry, cluster->record.volumes) {
-    CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
-                                                   entry->pool);
-
-    if (!entry_has_host (entry, cluster->me))
-      continue;
-    copy_files_read (file, &contents);
-    if (contents.meta.record.data != DATA_CURRENT)
-      lists_add_text (&remains.incomplete, "%s", entry->key);
-  }
-  remains.spares = spares_describe (cluster);
-  return reply (AS (request_remains, &remains));
-}
-
-static bool
-describe_data (const char *volume)
-{
-  CLEANUP_LOCATION struct location location = location_find (volume);
-  struct location_empty answer = { .is_answer = true,
-                                   .is_empty = location.is_here &&
-                                     location_is_empty (&location, 0) };
-
-  return reply (AS (location_empty, &answer));
-}
-
-static bool
-answer (const struct request *request)
-{
-  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  struct replacement change = { .serial = request->serial,
-                                .paused = request->paused };
-  const char *step = request->step;
-  const char *key = request->key != NULL ? request->key : "";
-  struct request_scan scan = { request->offset };
-  struct request_advance advance = {};
-
-  if (strcmp (step, "notice") == 0) {
-    notice_receive (&(struct notice_request){
-      step, request->state, request->kind, request->volume, request->host });
-    return reply_empty ();
-  }
-  if (strcmp (step, "join") == 0)
-    return join (request->logins) && reply_empty ();
-  if (strcmp (step, "record") == 0)
-    return show_record ();
-  if (strcmp (step, "hosts") == 0) {
-    AUTO (record_file, file) = record_to_file (record_stored ());
-
-    return reply (AS (record_file, &file));
-  }
-  if (strcmp (step, "empty") == 0)
-    return describe_data (request->volume);
-  if (strcmp (step, "follow") == 0)
-    return follow (&cluster, &request->record);
-  if (strcmp (step, "advance") == 0)
-    return host_change_answer (&advance) &&
-      reply (AS (request_advance, &advance));
-  if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
-    return false;
-  if (strcmp (step, "files") == 0) {
-    AUTO (request_offer, offer) = {};
-
-    return catch_up_answer (&cluster, request, &offer)
-      ? reply (AS (request_offer, &offer))
-      : reply_empty ();
-  }
-  if (strcmp (step, "remains") == 0)
-    return list_remains (&cluster);
-  if (strcmp (step, "scan") == 0)
-    return cluster_read (&cluster) &&
-      move_keeper_scan (&cluster, key, &scan.offset) &&
-      reply (AS (request_scan, &scan));
-  if (strcmp (step, "sync") == 0) {
-    if (!sync_changes (&cluster, key))
-      return false;
-    report_publish (&cluster);
-    return reply (AS (pairs, &cluster.errors));
-  }
-  CLEANUP_CLOSE int lock = sync_lock ();
-
-  snprintf (change.key, ID_TEXT, "%s", key);
-  return strcmp (step, "commit") == 0 && lock != -1 &&
-    cluster_read (&cluster) && replace_commit (&cluster, &change) &&
-    reply_empty ();
-}
-
-/* Lists the volumes that have a client here, if this is a cluster's host. */
-static bool
-list_used (void)
-{
-  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  AUTO (strings, names) = {};
-
-  if (!cluster_exists () || record_retires_this_host () ||
-      !volumes_list (&volumes))
-    return false;
-  for (size_t i = 0; i < volumes.count; i++)
-    if (clients_exist_here (volumes.list[i].name))
-      lists_add_text (&names, "%s", volumes.list[i].name);
-  return reply (AS (strings, &names));
-}
-
-static int
-run_second (const struct command_line *line)
-{
-  AUTO (request, request) = {};
-
-  remote_read_input (AS (request, &request));
-  return (is_given (line, OPTION_UNUSED) ? list_used () : answer (&request))
-    ? EXIT_OK
-    : EXIT_REFUSED;
-}
-
 /* ----------------------------------------------------------------- the user */
 
 /* Returns the hosts of the record, or without one those of pair.conf.  The
@@ -319,8 +147,6 @@ run_host (const struct command_line *line)
 
   if (is_given (line, OPTION_SCHEDULED))
     return run_scheduled ();
-  if (is_given (line, OPTION_SECOND))
-    return run_second (line);
   bool is_open = cluster_open (&cluster);
 
   if (!is_open && cluster.etcd == NULL)
@@ -350,20 +176,6 @@ run_host (const struct command_line *line)
   return is_open ? EXIT_OK : EXIT_UNREACHABLE;
 }
 
-static bool
-receive (const struct cluster *cluster, const char *key, const char *number)
-{
-  const struct cluster_entry *entry = cluster_entry (cluster, key);
-  uint64_t serial = entry->next.serial;
-
-  if (number == NULL || serial != strtoull (number, NULL, 10) ||
-      strcmp (entry->next.to, cluster->me) != 0)
-    return fail_with (false, "the record has no such move to this host.");
-  return pool_prepare_folder (cluster->pair, entry->pool) &&
-    transfer_receive (
-           copy_spare_path (cluster->pair, entry->pool, key, serial, COPY_NEW));
-}
-
 int
 run_move (const struct command_line *line)
 {
@@ -372,10 +184,8 @@ run_move (const struct command_line *line)
   setlinebuf (stdout);
   if (!cluster_open (&cluster))
     return cluster.etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
-  return (is_given (line, OPTION_SECOND)
-            ? receive (&cluster, line->words[0], line->options[OPTION_NUMBER])
-            : move_copy (&cluster, line->words[0], line->options[OPTION_FROM],
-                         line->options[OPTION_TO]))
+  return move_copy (&cluster, line->words[0], line->options[OPTION_FROM],
+                    line->options[OPTION_TO])
     ? EXIT_OK
     : EXIT_REFUSED;
 }

@@ -43,8 +43,8 @@ ask_for_name (const struct volume_conf *pair, const char *name)
     struct record record;
 
     if (!reach_has_ssh (node) ||
-        !request_send (pair, node, &(struct request){ .step = "hosts" },
-                       AS (record_file, &file)))
+        !request_ask (volume_via (pair), node, REQ_HOSTS, NO_STRUCT,
+                      AS (record_file, &file)))
       continue;
     record_parse (&file, &record);
     free (record.volumes);
@@ -163,9 +163,8 @@ check_host (struct removal *removal, const char *name)
     return true;
   /* A reinstalled machine does not answer as this host. */
   AUTO (strings, used) = {};
-  bool answers = remote_ask_quietly (volume_via (removal->pair), node,
-                                     WORDS ("host", "--second", "--unused"),
-                                     AS (strings, &used));
+  bool answers = request_ask (volume_via (removal->pair), node, REQ_USED,
+                              NO_STRUCT, AS (strings, &used));
 
   /* If an interrupted removal has retired it, it can no longer send a copy. */
   bool runs = answers && record_find_name (name) != NULL;
@@ -202,7 +201,7 @@ ask_for_remains (const struct removal *removal, struct request_remains *all)
 
     complain_silence (true);
     bool answers = calls_ask (removal->apply.pair, host->node,
-                              &(struct request){ .step = "remains" },
+                              &(struct request){ .id = REQ_REMAINS },
                               AS (request_remains, &remains));
 
     complain_silence (false);

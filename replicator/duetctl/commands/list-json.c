@@ -11,6 +11,7 @@
 #include "duetctl/host/thin-status.h"
 #include "duetctl/output/table.h"
 #include "duetctl/status/status.h"
+#include "duetctl/commands/answers.h"
 
 /* -------------------------------------------------------------------- hosts */
 
@@ -156,12 +157,11 @@ list_show_json (const struct overview *overview, const struct volumes *volumes,
 }
 
 int
-list_copies (const struct command_line *line)
+answer_copies (struct request *)
 {
   AUTO (facts_copies, copies) = {};
 
-  if (!facts_list_copies (&copies) || !is_given (line, OPTION_JSON))
-    return EXIT_REFUSED;
-  terminal_show_json (AS (facts_copies, &copies));
-  return EXIT_OK;
+  return facts_list_copies (&copies)
+    ? answers_reply (AS (facts_copies, &copies))
+    : EXIT_REFUSED;
 }

@@ -164,9 +164,6 @@ run_list (const struct command_line *line)
     ? line->peer_via
     : NULL;
 
-  /* The survey of another host needs only the copies. */
-  if (is_given (line, OPTION_SECOND))
-    return list_copies (line);
   return is_given (line, OPTION_HOSTS)
     ? list_hosts (line->peer_via, json)
     : list_volumes (peer_via, json, !json && (!is_chosen || peer_via != NULL));

@@ -22,10 +22,7 @@ list_is_exposed (const struct volume *volume)
 /* The list of OVERVIEW is in the order of VOLUMES. */
 void list_show_json (const struct overview *overview,
                      const struct volumes *volumes, const char *peer_via);
-/* These print the hosts' disk space, and the copies for the survey of another
- * host.  They return the exit status.
- */
+/* Prints the hosts' disk space.  Returns the exit status. */
 int list_hosts (const char *peer_via, bool json);
-int list_copies (const struct command_line *line);
 
 #endif /* DUET_DUETCTL_LIST_H */

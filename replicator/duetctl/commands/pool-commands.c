@@ -15,6 +15,7 @@
 #include "duetctl/volume/pool-hosts.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/cluster/cluster.h"
+#include "duetctl/commands/answers.h"
 
 /* -------------------------------------------------------------------- list */
 
@@ -130,9 +131,9 @@ run_pool_list (const struct command_line *line)
  * Returns NULL after printing an error.
  */
 static struct volume_conf *
-read_locked (const struct command_line *line, int *lock)
+read_locked (const struct pool_change *change, int *lock)
 {
-  *lock = pool_task_lock (!is_given (line, OPTION_SECOND));
+  *lock = pool_task_lock (!change->is_second);
   if (*lock == -1)
     return fail_with (NULL, "run one command for pools at a time.");
   /* That command stores its own text of pair.conf again for each stage. */
@@ -168,19 +169,17 @@ new_text (const struct volume_conf *pair, const struct conf_line *omitted,
   return text;
 }
 
-/* Runs the command WORDS on the other host, and then stores TEXT as pair.conf
- * of this host.  Returns the exit status.
+/* Sends CHANGE to the other host, and then stores TEXT as pair.conf of this host.  Returns the exit status.
  */
 static int
-change_both (const struct command_line *line, const struct volume_conf *pair,
-             const char *const *words, const char *text)
+change_both (const struct pool_change *change, const struct volume_conf *pair,
+             const char *text)
 {
   const struct conf_node *peer = volume_other_node (pair);
-  const char *peer_via = line->peer_via;
 
-  if (!pool_task_change (pair, line->words[0], peer_via, words, text))
+  if (!pool_task_change (pair, change, text))
     return EXIT_REFUSED;
-  if (peer != NULL && peer_via == NULL && !is_given (line, OPTION_SECOND))
+  if (peer != NULL && change->peer_via == NULL && !change->is_second)
     printf ("Run the same command on %s.\n", peer->name);
   return EXIT_OK;
 }
@@ -189,10 +188,10 @@ change_both (const struct command_line *line, const struct volume_conf *pair,
  * mounted.  Returns false after printing an error.
  */
 static bool
-check_new_pool (const struct command_line *line, const struct volume_conf *pair,
-                const char *text)
+check_new_pool (const struct pool_change *change,
+                const struct volume_conf *pair, const char *text)
 {
-  const char *name = line->words[0];
+  const char *name = change->name;
   CLEANUP_CONF struct volume_conf *next = edit_parse (text);
 
   if (next == NULL)
@@ -203,47 +202,49 @@ check_new_pool (const struct command_line *line, const struct volume_conf *pair,
     return pool_check_mounted (next, name);
   if (!pool_hosts_check_unused (pair, next, name))
     return false;
-  return is_given (line, OPTION_SECOND) ||
-    pool_hosts_check_mounted (next, name, line->words[1]);
+  return change->is_second ||
+    pool_hosts_check_mounted (next, name, change->folders);
 }
 
 /* Returns the folders for the next line of a cluster's pool, which has the line
  * OLD.  Returns NULL if the command cannot change that line.
  */
 static char *
-change_folders (const struct command_line *line, const struct conf_line *old)
+change_folders (const struct pool_change *change, const struct conf_line *old)
 {
   /* The first host sends the whole line. */
-  return is_given (line, OPTION_SECOND)
-    ? format_text ("%s", line->words[1])
-    : pool_hosts_merge (pools_folders (old), line->words[1]);
+  return change->is_second
+    ? format_text ("%s", change->folders)
+    : pool_hosts_merge (pools_folders (old), change->folders);
 }
 
 static int
 add_pool (const void *argument)
 {
-  const struct command_line *line = argument;
-  const char *name = line->words[0];
+  const struct pool_change *change = argument;
+  const char *name = change->name;
   CLEANUP_CLOSE int lock = -1;
-  CLEANUP_CONF struct volume_conf *pair = read_locked (line, &lock);
+  CLEANUP_CONF struct volume_conf *pair = read_locked (change, &lock);
 
   if (pair == NULL)
     return EXIT_REFUSED;
   const struct conf_line *old = pools_find (pair, name);
   CLEANUP_FREE char *changed = old != NULL && conf_is_cluster (pair)
-    ? change_folders (line, old)
+    ? change_folders (change, old)
     : NULL;
-  const char *folders = changed != NULL ? changed : line->words[1];
+  const char *folders = changed != NULL ? changed : change->folders;
   bool is_same = old != NULL && strcmp (pools_folders (old), folders) == 0;
   CLEANUP_FREE char *value = format_text ("%s %s", name, folders);
   CLEANUP_FREE char *text = is_same
     ? new_text (pair, NULL, NULL)
     : new_text (pair, changed != NULL ? old : NULL, value);
 
-  if (text == NULL || !check_new_pool (line, pair, text))
+  if (text == NULL || !check_new_pool (change, pair, text))
     return EXIT_REFUSED;
-  return change_both (line, pair,
-                      WORDS ("pool", "add", "--second", name, folders), text);
+  struct pool_change whole = *change;
+
+  whole.folders = folders;
+  return change_both (&whole, pair, text);
 }
 
 /* Checks that no volume of this host is in POOL.  Returns false after printing
@@ -267,40 +268,38 @@ check_empty (const char *pool)
 static int
 remove_pool (const void *argument)
 {
-  const struct command_line *line = argument;
-  const char *name = line->words[0];
-  const char *words[] = { "pool", "remove", "--second", name, NULL };
+  const struct pool_change *change = argument;
+  const char *name = change->name;
   CLEANUP_CLOSE int lock = -1;
-  CLEANUP_CONF struct volume_conf *pair = read_locked (line, &lock);
+  CLEANUP_CONF struct volume_conf *pair = read_locked (change, &lock);
   const struct conf_line *old = pair != NULL ? pools_find (pair, name) : NULL;
   CLEANUP_FREE char *text = NULL;
 
   if (pair == NULL)
     return EXIT_REFUSED;
   /* An interrupted command may have removed the pool on the second host. */
-  if (old == NULL && !is_given (line, OPTION_SECOND))
+  if (old == NULL && !change->is_second)
     complain ("pool %s: %s has no such pool.  See: duetctl pool list", name,
               pair->path);
   else if (check_empty (name))
     text = new_text (pair, old, NULL);
-  if (text == NULL || change_both (line, pair, words, text) != EXIT_OK)
+  if (text == NULL || change_both (change, pair, text) != EXIT_OK)
     return EXIT_REFUSED;
   pool_forget (pair, name);
   return EXIT_OK;
 }
 
-/* On the second host, the command is a step of the first host's change. */
 static int
 change_pools (const struct command_line *line, int (*run) (const void *))
 {
-  struct change_work work = {
-    .kind = REQUEST_OTHER, .via = line->peer_via, .run = run, .argument = line
-  };
-
+  const struct pool_change change = { line->words[0], line->words[1],
+                                      .peer_via = line->peer_via };
+  struct change_work work = { .kind = REQUEST_OTHER,
+                              .via = line->peer_via,
+                              .run = run,
+                              .argument = &change };
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
-  if (is_given (line, OPTION_SECOND))
-    return run (line);
   if (!cluster_exists ())
     return change_volumes (&work);
   if (!cluster_open (&cluster))
@@ -326,4 +325,22 @@ int
 run_pool_remove (const struct command_line *line)
 {
   return change_pools (line, remove_pool);
+}
+
+/* On the other hosts, the request is a step of the first host's change. */
+int
+answer_add_pool (struct pool_change *change)
+{
+  change->is_second = true;
+  return change->folders != NULL
+    ? add_pool (change)
+    : fail_with (EXIT_REFUSED, "pool %s: the request has no folder.",
+                 change->name);
+}
+
+int
+answer_remove_pool (struct pool_change *change)
+{
+  change->is_second = true;
+  return remove_pool (change);
 }

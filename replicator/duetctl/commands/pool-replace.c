@@ -17,6 +17,7 @@
 #include "duetctl/pair/pool-copies.h"
 #include "duetctl/pair/pool-refill.h"
 #include "duetctl/volume/volumes.h"
+#include "duetctl/commands/answers.h"
 
 enum { TAKEOVER_MS = 30000, POLL_MS = 500 };
 
@@ -325,27 +326,37 @@ replace_locked (const struct command_line *line, struct work *work)
   return status;
 }
 
+static bool
+check_pool_exists (const struct volume_conf *pair, const char *pool)
+{
+  AUTO (strings, pools) = pool_list (pair);
+
+  return pair != NULL &&
+    (lists_has_text (pools, pool) ||
+     fail_with (false, "pool %s: %s has no such pool.  See: duetctl pool list",
+                pool, pair->path));
+}
+
+int
+answer_pool_copies (struct request_subject *pool)
+{
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  AUTO (pool_copies, copies) = {};
+
+  return check_pool_exists (pair, pool->name) &&
+      pool_copies_describe (pair, pool->name, &copies)
+    ? answers_reply (AS (pool_copies, &copies))
+    : EXIT_REFUSED;
+}
+
 int
 run_pool_replace (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   struct work work = { .pair = pair, .pool = line->words[0] };
-  AUTO (strings, pools) = pool_list (pair);
 
-  if (pair == NULL)
+  if (!check_pool_exists (pair, work.pool))
     return EXIT_REFUSED;
-  if (!lists_has_text (pools, work.pool))
-    return fail_with (EXIT_REFUSED,
-                      "pool %s: %s has no such pool.  See: duetctl pool list",
-                      work.pool, pair->path);
-  if (is_given (line, OPTION_SECOND)) {
-    AUTO (pool_copies, copies) = {};
-
-    if (!pool_copies_describe (pair, work.pool, &copies))
-      return EXIT_REFUSED;
-    terminal_show_json (AS (pool_copies, &copies));
-    return EXIT_OK;
-  }
   setlinebuf (stdout);
   run_set_timeout (line->timeout_ms);
   CLEANUP_CLOSE int lock = task_lock (files_text (".pool-%s", work.pool),

@@ -17,7 +17,7 @@ make_cluster (const struct command_line *line)
 
   *strchr (first, ',') = '\0';
   next.words[0] = first;
-  next.options[OPTION_SECOND] = "";
+  next.options[OPTION_NO_HINTS] = "";
   if (status == EXIT_OK)
     status = setup_run (&next, SETUP_CONFIRMED);
   remote_pin (NULL);

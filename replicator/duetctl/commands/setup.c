@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * setup.c: the command "duetctl setup".  It prepares both hosts, and leaves the
- * rest to "apply" and "witness".  duet-proxmox calls it with --second, and
+ * rest to "apply" and "witness".  duet-proxmox calls it with --no-hints, and
  * prints its own advice at the end.  With --attempt, it only asks whether the
  * setup would be refused.  For a new cluster, a first run checks all its hosts,
  * and shows the plan.
@@ -403,7 +403,7 @@ change_witness (const struct setup *setup)
 static int
 set_up (struct setup *setup, const struct command_line *line)
 {
-  bool is_second = is_given (line, OPTION_SECOND);
+  bool shows_hints = !is_given (line, OPTION_NO_HINTS);
   int status;
 
   /* Then one login is enough, although pair.conf has other addresses. */
@@ -428,12 +428,12 @@ set_up (struct setup *setup, const struct command_line *line)
 
   if (stored != NULL && setup->mode == SETUP_ASK)
     pair_text_show_page (stored);
-  if (!is_second && setup->witness == NULL &&
+  if (shows_hints && setup->witness == NULL &&
       conf_find (setup->pair, "arbiter") == NULL)
     printf ("The pair has no witness, so a failed host's volumes wait for\n"
             "\"duetctl take VOLUME --fence\".\n"
             "To add one, run: duetctl witness add root@HOST\n");
-  if (!is_second)
+  if (shows_hints)
     printf ("The pair is ready.  To create a volume, run:\n"
             "  duetctl create data 10G\n");
   return EXIT_OK;

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "duetctl/commands.h"
 #include "duetctl/load/load.h"
+#include "duetctl/commands/answers.h"
 #include "health/world-file.h"
 
 enum { GUESTS_MS = 30000 }; /* Proxmox VE's files are slow to read */
@@ -108,8 +109,8 @@ refresh_until_end (struct top *top)
     tcsetattr (STDIN_FILENO, TCSANOW, &before);
 }
 
-static int
-answer_other_host (void)
+int
+answer_load (struct request *)
 {
   struct load_sampler sampler = { .last_us = 0 };
 
@@ -129,8 +130,6 @@ run_top (const struct command_line *line)
 {
   struct top top = {};
 
-  if (is_given (line, OPTION_SECOND))
-    return answer_other_host ();
   if (!load_hosts_open (&top.hosts, line->peer_via))
     return EXIT_REFUSED;
   load_hosts_sample (&top.hosts);

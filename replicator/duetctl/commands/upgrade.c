@@ -13,6 +13,7 @@
 #include "duetctl/host/notice.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/running-nodes.h"
+#include "duetctl/host/task.h"
 
 /* How long to wait for a node to answer and to connect to its peer. */
 enum { START_MS = 60000 };
@@ -241,6 +242,9 @@ run_restart (const struct command_line *line)
   }
   else if (line->socket != NULL || volumes_check_access ())
     status = restart_running (line->socket, always, &restarts);
+  /* The other host may have refused a task while this one had 0.8. */
+  if (!always && line->socket == NULL && is_volume (PAIR_NAME))
+    task_finish_later ();
   if (restarts.is_done)
     printf ("Now run the same command on the %s.\n",
             cluster_exists () ? "next host" : "other node");

@@ -10,6 +10,7 @@
 #include "duetctl/volume/image.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/cluster/cluster.h"
+#include "duetctl/commands/answers.h"
 
 static struct volume_request
 volume_request (const struct command_line *line)
@@ -23,12 +24,8 @@ volume_request (const struct command_line *line)
     .hosts = line->options[OPTION_TO],
     .is_fenced = is_given (line, OPTION_OTHER_HOST) &&
       strcmp (line->options[OPTION_OTHER_HOST], "fenced") == 0,
-    .ids = line->options[OPTION_IDS],
     .number = -1,
     .timeout_ms = line->timeout_ms,
-    .unused = is_given (line, OPTION_UNUSED),
-    .second = is_given (line, OPTION_SECOND),
-    .attempt = is_given (line, OPTION_ATTEMPT),
     .keep = is_given (line, OPTION_KEEP),
     .data = is_given (line, OPTION_DATA),
     .confirmed = is_given (line, OPTION_YES),
@@ -95,10 +92,13 @@ run_create (const struct command_line *line)
     return EXIT_USAGE;
   if (is_given (line, OPTION_TIMEOUT) && request.timeout_ms == 0)
     return fail_with (EXIT_USAGE, "--timeout must be greater than 0.");
-  if (request.second && number == NULL)
-    return fail_with (
-      EXIT_USAGE,
-      "--second needs the --number that the other node has printed.");
+  if (number != NULL && cluster_exists ())
+    return fail_with (EXIT_USAGE,
+                      "--number is for a pair.  A cluster chooses the ports.");
+  if (number != NULL) {
+    request.second = true;
+    request.peer_via = NULL;
+  }
   if (request.from != NULL && (request.second || request.keep))
     return fail_with (EXIT_USAGE,
                       "--from is only for a new volume, on its first node.");
@@ -121,11 +121,7 @@ run_delete (const struct command_line *line)
 
   if (is_strict && is_given (line, OPTION_FORCE))
     return fail_with (EXIT_USAGE, "give --force or --if-unused, but not both.");
-  /* The first host passes its choice on with --if-unused, because 0.8
-   * does not know --force.
-   */
-  request.if_unused = (is_strict ||
-                       (!request.second && !is_given (line, OPTION_FORCE))) &&
+  request.if_unused = !is_given (line, OPTION_FORCE) &&
     !take_is_abandoned (request.name, line->options[OPTION_OTHER_HOST]);
   request.is_fenced |= !is_strict;
   return change_volume (REQUEST_DELETE, &request);
@@ -138,4 +134,28 @@ run_rename (const struct command_line *line)
 
   request.new_name = line->words[1];
   return change_volume (REQUEST_RENAME, &request);
+}
+
+int
+answer_create (struct volume_request *request)
+{
+  request->second = true;
+  if (request->number < 0 || request->number > NUMBER_MAX)
+    return fail_with (EXIT_REFUSED, "%s: the request has no valid number.",
+                      request->name);
+  return create_volume (request);
+}
+
+int
+answer_delete (struct volume_request *request)
+{
+  request->second = true;
+  return delete_volume (request);
+}
+
+int
+answer_rename (struct volume_request *request)
+{
+  request->second = true;
+  return rename_volume (request);
 }

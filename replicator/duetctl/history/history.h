@@ -28,11 +28,11 @@ struct history_query {
 /* It owns the texts.  Only the volume and the subject can be NULL. */
 VECTOR (history_events, struct journal_event);
 
-/* The input and the output of "history --second", and what --json prints. */
+/* The argument of the requests for events, their answer, and --json. */
 struct history_message {
-  struct history_events events; /* in the input: new, and to be stored */
-  bool has_events;              /* false: those from SINCE_S on are asked for */
-  uint64_t since_s;
+  struct history_events events;
+  bool has_events;
+  uint64_t since_s; /* the events from this time on are asked for */
   struct strings missing_hosts;
   bool has_missing_hosts;
 };

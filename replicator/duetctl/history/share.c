@@ -7,6 +7,7 @@
  */
 #include "duetctl/host/world-store.h"
 #include "duetctl/run/reach.h"
+#include "duetctl/run/request.h"
 #include "history.h"
 #include "net/time-limits.h"
 
@@ -52,14 +53,9 @@ send_to_host (const char *via, const struct conf_node *node,
     return false;
   const struct history_message request = { .events = events,
                                            .has_events = true };
-  CLEANUP_FREE char *text = schema_dump (AS (history_message, &request));
-  const char *const *command = remote_command (via, node,
-                                               WORDS ("history", "--second"));
-  CLEANUP_FREE char *answer = command != NULL
-    ? run_capture (command, text, true, LIMIT_SSH_LOGIN_MS)
-    : NULL;
 
-  return answer != NULL;
+  return request_ask (via, node, REQ_STORE_EVENTS,
+                      AS (history_message, &request), NO_STRUCT);
 }
 
 static bool

@@ -7,6 +7,7 @@
 #include "base/free-space.h"
 #include "duetctl/record/cluster-record.h"
 #include "duetctl/run/tunnel.h"
+#include "duetctl/run/request.h"
 #include "files.h"
 #include "location.h"
 #include "thin-status.h"
@@ -155,12 +156,6 @@ location_read_room (const struct location *location, int copy, const char *via,
   return status.space.exists;
 }
 
-#define SELF location_empty
-SCHEMA_STRUCT (location_empty, OBJECT, FIELD (step, "step", .keeps_null = true),
-               FIELD (volume, "volume", .keeps_null = true),
-               FIELD (is_empty, "empty", KNOWN_IF (is_answer)));
-#undef SELF
-
 bool
 location_is_empty (const struct location *location, int copy)
 {
@@ -170,14 +165,7 @@ location_is_empty (const struct location *location, int copy)
 
     return fd != -1 && lseek (fd, 0, SEEK_DATA) == -1 && errno == ENXIO;
   }
-  if (copy == -1)
-    return false;
-  const struct location_empty request = { .step = "empty",
-                                          .volume = location->volume };
-  AUTO (location_empty, answer) = {};
-
-  remote_send (volume_via (location->conf), location->hosts[copy],
-               WORDS ("host", "--second"), AS (location_empty, &request),
-               AS (location_empty, &answer));
-  return answer.is_empty;
+  return copy != -1 &&
+    request_run (volume_via (location->conf), location->hosts[copy],
+                 REQ_IS_EMPTY, SUBJECT (location->volume)) == EXIT_OK;
 }

@@ -4,7 +4,7 @@
  * and the room there.  Commands use this instead of local files or "the peer",
  * because a host of a cluster may have no copy, or one that is being rebuilt.
  *
- * A copy is its index in "hosts".  No function here prints an error.
+ * A copy is its index in "hosts".  Only location_is_empty may print an error.
  */
 #ifndef DUET_DUETCTL_LOCATION_H
 #define DUET_DUETCTL_LOCATION_H
@@ -57,14 +57,6 @@ bool location_read_id (const struct location *location, char id[ID_TEXT]);
  */
 bool location_read_room (const struct location *location, int copy,
                          const char *via, uint64_t *free_bytes);
-/* The step "empty" of "duetctl host --second", and its answer. */
-struct location_empty {
-  const char *step, *volume;
-  bool is_empty, is_answer;
-};
-
-SCHEMA_DECLARE (location_empty);
-
 /* Is it certain that the data file of COPY has only holes?  The used bytes in
  * a node's status cannot prove that, because they are some seconds old.
  */

@@ -15,17 +15,11 @@ enum {
   ANSWER_MS = 5000,
 };
 
-#define SELF notice_request
-SCHEMA_STRUCT (notice_request, OBJECT, FIELD (step, "step"),
-               FIELD (state, "state"), FIELD (kind, "kind"),
-               FIELD (volume, "volume"), FIELD (host, "host"));
-#undef SELF
-
 static void
 add_notice (void *value, const void *argument)
 {
   struct view_notices *notices = value;
-  const struct notice_request *request = argument;
+  const struct request *request = argument;
   CLEANUP_VECTOR struct view_notices next = {};
   bool has_ended = strcmp (request->state, "done") == 0;
   uint64_t now_ms = clock_ms ();
@@ -48,7 +42,7 @@ add_notice (void *value, const void *argument)
 }
 
 void
-notice_receive (const struct notice_request *request)
+notice_receive (const struct request *request)
 {
   AUTO (view_notices, notices) = {};
 
@@ -59,26 +53,18 @@ notice_receive (const struct notice_request *request)
 /* A host that hangs, or has 0.8, delays the command only once. */
 static void
 tell_others (const struct volume_conf *pair, const char *via,
-             const struct notice_request *request)
+             const struct request *request)
 {
   static bool is_deaf[CONF_HOSTS];
-  struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
-  CLEANUP_FREE char *text = schema_dump (AS (notice_request, request));
+  struct request_call calls[CONF_HOSTS] = {};
 
-  volume_foreach_other (node, pair) {
-    const char *const *command = !is_deaf[node - pair->nodes] &&
-        reach_has_ssh (node)
-      ? remote_command (via, node, WORDS ("host", "--second"))
-      : NULL;
-
-    if (command != NULL)
-      calls[node - pair->nodes] = run_capture_start (command, text, true,
-                                                     ANSWER_MS);
-  }
+  volume_foreach_other (node, pair)
+    if (!is_deaf[node - pair->nodes] && reach_has_ssh (node))
+      calls[node - pair->nodes] = request_start (via, node, REQ_NOTICE,
+                                                 AS (request, request));
   for (int i = 0; i < pair->node_count; i++) {
-    CLEANUP_FREE char *answer = run_capture_end (calls[i]);
-
-    is_deaf[i] = answer == NULL;
+    calls[i].program.limit_ms = ANSWER_MS;
+    is_deaf[i] = !request_end (&calls[i], NO_STRUCT);
   }
 }
 
@@ -92,13 +78,11 @@ tell (const struct notice *notice, const char *state)
   if (pair == NULL || getenv ("DUET_CONF_DIR") != NULL ||
       conf_this_node (pair, here) == -1)
     return;
-  const struct notice_request request = { .step = "notice",
-                                          .state = state,
-                                          .kind = world_job_name (notice->kind),
-                                          .volume = notice->volume,
-                                          .host = notice->kind == JOB_RESTART
-                                            ? here
-                                            : "" };
+  const struct request request = { .state = state,
+                                   .kind = world_job_name (notice->kind),
+                                   .volume = notice->volume,
+                                   .host = notice->kind == JOB_RESTART ? here
+                                                                       : "" };
 
   complain_silence (true);
   notice_receive (&request);

@@ -10,7 +10,7 @@
 #ifndef DUET_DUETCTL_NOTICE_H
 #define DUET_DUETCTL_NOTICE_H
 
-#include "base/schema.h"
+#include "duetctl/run/request.h"
 #include "health/world.h"
 
 struct notice {
@@ -19,18 +19,11 @@ struct notice {
   const char *via; /* NULL: only this host is told */
 };
 
-/* For "duetctl host --second". */
-struct notice_request {
-  const char *step, *state, *kind, *volume, *host;
-};
-
-SCHEMA_DECLARE (notice_request);
-
 /* These print no error.  A notice that is not ended expires after a minute. */
 void notice_begin (const struct notice *notice);
 /* If the job has failed, it explains nothing, not even older reports. */
 void notice_end (const struct notice *notice, bool has_succeeded);
 /* Stores the notice in the REQUEST of another host. */
-void notice_receive (const struct notice_request *request);
+void notice_receive (const struct request *request);
 
 #endif /* DUET_DUETCTL_NOTICE_H */

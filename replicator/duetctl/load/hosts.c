@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * hosts.c: runs "duetctl top --second" on each other host.  That command stays
+ * hosts.c: sends the request "load" to each other host.  The host stays
  * connected, and answers each line of its input with a line of JSON.
  */
 #include <fcntl.h>
@@ -14,6 +14,7 @@
 #include "health/silent-hosts.h"
 #include "load.h"
 #include "net/time-limits.h"
+#include "duetctl/run/request.h"
 
 enum { RETRY_MS = 30000 };
 
@@ -21,14 +22,12 @@ static void
 connect_host (struct load_connection *other, const char *via)
 {
   CLEANUP_CLOSE int errors = open ("/dev/null", O_WRONLY | O_CLOEXEC);
-  const char *const *command = remote_command (via, other->node,
-                                               WORDS ("top", "--second"));
   int ends[2];
 
-  if (command == NULL ||
-      socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
+  if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
     return;
-  pid_t child = run_start (command, ends[1], errors);
+  pid_t child = request_open (via, other->node, REQ_LOAD, NO_STRUCT, ends[1],
+                              errors);
 
   close (ends[1]);
   if (child == -1)

@@ -47,9 +47,8 @@ service_ask_hosts (struct service *service)
     struct service_answer answer = {};
 
     if (!reach_has_ssh (node) ||
-        !remote_ask_quietly (via, node,
-                             WORDS ("host", "maintenance", "--second"),
-                             AS (service_answer, &answer))) {
+        !request_ask (via, node, REQ_CHECK_MAINTENANCE, NO_STRUCT,
+                      AS (service_answer, &answer))) {
       service_answer_clear (&answer);
       continue;
     }

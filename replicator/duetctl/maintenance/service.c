@@ -51,15 +51,8 @@ service_close (struct service *service)
 
 /* ---------------------------------------------------------------- the state */
 
-/* The begin, renewal or end of a maintenance. */
-struct service_change {
-  const char *host;         /* NULL if the text is invalid */
-  struct maintenance state; /* the next one; it does not exist for an end */
-};
-
 #define SELF service_change
-SCHEMA_DECLARE (service_change);
-SCHEMA_STRUCT (service_change, OBJECT, FIELD (host, "host", .keeps_null = true),
+SCHEMA_STRUCT (service_change, OBJECT, FIELD (host, "host", .is_needed = true),
                FIELD_OF (maintenance, state, "state"));
 #undef SELF
 
@@ -137,15 +130,11 @@ edit_file (const struct volume_conf *pair, const struct service_change *change)
 }
 
 bool
-service_follow (const char *change)
+service_follow (const struct service_change *change)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  AUTO (service_change, parsed) = {};
 
-  schema_read (AS (service_change, &parsed), change);
-  if (parsed.host == NULL)
-    return fail_with (false, "--second is only for calls between the hosts.");
-  return pair != NULL && edit_file (pair, &parsed);
+  return pair != NULL && edit_file (pair, change);
 }
 
 static bool
@@ -154,7 +143,6 @@ send_to_peer (const struct volume_conf *pair,
 {
   const struct conf_node *peer = volume_other_node (pair);
   const char *via = conf_value (pair, "peer-via");
-  CLEANUP_FREE char *text = schema_dump (AS (service_change, change));
 
   if (peer == NULL || via == NULL || strcmp (via, "none") == 0)
     return fail_with (false,
@@ -163,8 +151,8 @@ send_to_peer (const struct volume_conf *pair,
   if (remote_reach (via, peer) != PEER_READY)
     return fail_with (false, "%s does not answer.  Start it, and try again.",
                       peer->name);
-  if (remote_run_quietly (
-        via, peer, WORDS ("host", "maintenance", "--second", text)) == EXIT_OK)
+  if (request_run (via, peer, REQ_STORE_MAINTENANCE,
+                   AS (service_change, change)) == EXIT_OK)
     return true;
   return fail_with (false,
                     "%s has not stored the change.  It may be in maintenance "

@@ -22,6 +22,14 @@ VECTOR (service_answers, struct service_answer);
 SCHEMA_DECLARE (service_answer);
 SCHEMA_DECLARE (service_answers);
 
+/* The begin, renewal or end of a maintenance. */
+struct service_change {
+  const char *host;
+  struct maintenance state; /* the next one; it does not exist for an end */
+};
+
+SCHEMA_DECLARE (service_change);
+
 struct service {
   struct cluster cluster; /* for a pair, only its pair.conf is set */
   const struct conf_node *me;
@@ -48,8 +56,8 @@ bool service_check_moves (const struct cluster *cluster);
 bool service_begin (struct service *service, uint64_t wanted_s);
 /* Ends the maintenance in service->state, and no other one. */
 bool service_end (struct service *service);
-/* For the other host of a pair.  CHANGE is the text of its request. */
-bool service_follow (const char *change);
+/* Stores the CHANGE that the other host of a pair has sent. */
+bool service_follow (const struct service_change *change);
 
 /* Ends the maintenance of this host if it has restarted or its time is over,
  * and if all its copies are in sync, with their snapshots.

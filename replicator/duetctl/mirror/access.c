@@ -62,6 +62,8 @@ bool
 access_authorize (const char *name, const char *public_key)
 {
   const char *end = files_text (" duet-mirror-%s", name);
+  CLEANUP_FREE char *command = g_strjoinv (
+    " ", (char **) request_words (REQ_MIRROR_ROUND, SUBJECT (name)));
   AUTO (strings, lines) = {};
   AUTO (strings, kept) = {};
 
@@ -71,9 +73,8 @@ access_authorize (const char *name, const char *public_key)
     if (!g_str_has_suffix (*line, end))
       lists_add_text (&kept, "%s", *line);
   if (public_key != NULL)
-    lists_add_text (
-      &kept, "restrict,command=\"duetctl mirror sync %s --second\" %.*s%s",
-      name, (int) strcspn (public_key, "\n"), public_key, end);
+    lists_add_text (&kept, "restrict,command=\"duetctl %s\" %.*s%s", command,
+                    (int) strcspn (public_key, "\n"), public_key, end);
   return (public_key == NULL && kept.count == lines.count) ||
     root_keys_write_lines (kept);
 }
@@ -152,7 +153,6 @@ access_connect (const struct mirror *mirror, size_t i)
     files_text ("-oHostKeyAlias=" HOST_ALIAS, i),
     NULL,
   };
-  const char *words[] = { "mirror", "sync", "--second", mirror->name, NULL };
 
-  return line_connect (options, host, words);
+  return line_connect (options, host, REQ_MIRROR_ROUND, mirror->name);
 }

@@ -12,6 +12,8 @@
 #include "duetctl/host/await.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
+#include "duetctl/run/request.h"
+#include "duetctl/volume/volumes.h"
 
 #define KEEP_LINE "when-full=keep-snapshots\n"
 #define COPY_LINES \
@@ -113,12 +115,13 @@ copy_take_back (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   const struct conf_node *peer = volume_other_node (conf);
+  const struct volume_request request = { name, .data = true,
+                                          .if_unused = true };
   int deleted = copy_check_peer (name) ? EXIT_OK : EXIT_REFUSED;
 
   if (deleted == EXIT_OK && peer != NULL)
-    deleted = remote_run (
-      mirror_via (), peer,
-      WORDS ("delete", name, "--yes", "--second", "--data", "--if-unused"));
+    deleted = request_run (mirror_via (), peer, REQ_DELETE,
+                           AS (volume_request, &request));
   if ((deleted != EXIT_OK && deleted != EXIT_NO_VOLUME) ||
       !copy_configure (name, 0, true))
     return false;

@@ -102,8 +102,8 @@ line_new (const char *host, int in, int out)
 }
 
 struct line *
-line_connect (const char *const *options, const char *host,
-              const char *const *words)
+line_connect (const char *const *options, const char *host, enum request_id id,
+              const char *name)
 {
   bool is_quiet = options != NULL;
   int ends[2], messages = is_quiet ? memfd_create ("ssh", MFD_CLOEXEC) : -1;
@@ -112,8 +112,8 @@ line_connect (const char *const *options, const char *host,
 
   if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
     abort ();
-  ssh = remote_start (is_quiet ? options : WORDS ("-T"), host, words, ends[1],
-                      messages);
+  ssh = remote_start (is_quiet ? options : WORDS ("-T"), host,
+                      request_words (id, SUBJECT (name)), ends[1], messages);
   close (ends[1]);
   line = line_new (host, ends[0], fcntl (ends[0], F_DUPFD_CLOEXEC, 0));
   line->ssh = ssh > 0 ? ssh : 0;

@@ -8,6 +8,7 @@
 
 #include "message.h"
 #include "mirror.h"
+#include "duetctl/run/request.h"
 
 enum { LINE_PAYLOAD = 1024 * 1024 }; /* longest payload */
 
@@ -29,11 +30,11 @@ struct line_payload {
   size_t length;
 };
 
-/* Runs duetctl with WORDS at HOST.  OPTIONS are for ssh.  If they are NULL, the
+/* Sends the request ID for the mirror NAME to HOST.  OPTIONS are for ssh.  If they are NULL, the
  * user may type a password, and sees all messages.
  */
 struct line *line_connect (const char *const *options, const char *host,
-                           const char *const *words);
+                           enum request_id id, const char *name);
 /* Uses standard input and output.  Other output then goes to standard error. */
 struct line *line_accept (void);
 void line_close (struct line **at);

@@ -56,7 +56,8 @@ static bool
 configure (const char *name, struct pairs lines, const struct conf_node *peer,
            const char *via)
 {
-  static const char *const steps[] = { "stop", "conf", "start", "reload" };
+  static const enum request_id steps[] = { REQ_STOP, REQ_STORE_CONF, REQ_START,
+                                           REQ_RELOAD };
   CLEANUP_FREE char *text = format_text ("%s", INHERIT_COMMENT);
 
   vector_foreach (line, lines)

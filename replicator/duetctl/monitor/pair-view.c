@@ -10,6 +10,7 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/world-store.h"
 #include "duetctl/load/guest-load.h"
+#include "duetctl/run/request.h"
 #include "health/cluster-view.h"
 #include "version.h"
 
@@ -128,8 +129,8 @@ pair_view_ask (struct world_sources *sources, const char *via)
   sources->answer.saved_ms = 0;
   if (asks) {
     complain_silence (true);
-    remote_ask_quietly (via, peer, WORDS ("health", "--second"),
-                        AS (pair_answer, &sources->answer));
+    request_ask (via, peer, REQ_HEALTH, NO_STRUCT,
+                 AS (pair_answer, &sources->answer));
     complain_silence (false);
     add_servers (&sources->volumes, peer->name, &sources->answer);
   }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * pair-view.h: the view of a pair, in the form of cluster-view.h.  The other
- * host is asked through ssh, and answers "health --second".
+ * host is asked through ssh, with the request "health".
  *
  * The pages cannot log in there, so each run of the monitor publishes a view
  * with the last answer.  A login leaves lines in the journal.  So the monitor

@@ -12,6 +12,7 @@
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/run/request.h"
 #include "snapshot/snapshot.h"
 
 bool
@@ -206,9 +207,9 @@ ask_peer (const struct volume *volume, const struct conf_node *peer,
     CLEANUP_VECTOR struct pool_copies copies = {};
 
     lists_add_text (&answers->hosts, "%s", peer->name);
-    if (remote_reach (via, peer) == PEER_READY)
-      remote_ask (via, peer, WORDS ("pool", "replace", "--second", pool),
-                  AS (pool_copies, &copies));
+    if (request_reach (via, peer) == PEER_READY)
+      request_ask (via, peer, REQ_POOL_COPIES, SUBJECT (pool),
+                   AS (pool_copies, &copies));
     vector_foreach (copy, copies) {
       lists_set_text (&copy->name,
                       files_text ("%s/%s", peer->name, copy->name));

@@ -369,7 +369,8 @@ remote_forward (const char *peer_via, const struct conf_node *node,
 
 static struct run_capture
 start_there (const char *peer_via, const struct conf_node *node,
-             const char *const *words, const char *input, bool is_quiet)
+             const char *const *words, const char *input, bool is_quiet,
+             uint64_t limit_ms)
 {
   const char *const *command = !reach_is_hung (node->name)
     ? remote_command (peer_via, node, words)
@@ -378,9 +379,8 @@ start_there (const char *peer_via, const struct conf_node *node,
 
   if (command == NULL)
     return (struct run_capture){ .child = 0 };
-  struct run_capture call = run_capture_start (
-    command, input, is_quiet,
-    input[0] != '\0' ? command_limit_ms () : LIMIT_SSH_LOGIN_MS);
+  struct run_capture call = run_capture_start (command, input, is_quiet,
+                                               limit_ms);
 
   running.child = call.child;
   snprintf (running.host, sizeof running.host, "%s", node->name);
@@ -392,46 +392,24 @@ bool
 remote_ask (const char *peer_via, const struct conf_node *node,
             const char *const *words, struct schema_ref answer)
 {
-  return remote_send_end (start_there (peer_via, node, words, "", false),
-                          answer);
+  return remote_call_end (
+    start_there (peer_via, node, words, "", false, LIMIT_SSH_LOGIN_MS), answer,
+    &(int){ 0 });
 }
 
 bool
 remote_ask_quietly (const char *peer_via, const struct conf_node *node,
                     const char *const *words, struct schema_ref answer)
 {
-  return remote_send_end (start_there (peer_via, node, words, "", true),
-                          answer);
-}
-
-bool
-remote_send (const char *peer_via, const struct conf_node *node,
-             const char *const *words, struct schema_ref input,
-             struct schema_ref answer)
-{
-  CLEANUP_FREE char *text = schema_dump (input);
-
-  if (text != NULL)
-    return remote_send_end (remote_send_start (peer_via, node, words, text),
-                            answer);
-  complain ("the request to %s cannot be encoded.", node->name);
-  return schema_read (answer, NULL);
-}
-
-bool
-remote_read_input (struct schema_ref input)
-{
-  CLEANUP_FREE char *text = NULL;
-
-  return schema_read (
-    input, getdelim (&text, &(size_t){ 0 }, '\0', stdin) > 0 ? text : NULL);
+  return remote_call_end (remote_call_start (peer_via, node, words, "", true),
+                          answer, &(int){ 0 });
 }
 
 /* Login scripts can print anything before the answer. */
 bool
-remote_send_end (struct run_capture call, struct schema_ref answer)
+remote_call_end (struct run_capture call, struct schema_ref answer, int *status)
 {
-  CLEANUP_FREE char *text = run_capture_end (call);
+  CLEANUP_FREE char *text = run_capture_result (call, status);
 
   vector_foreach (one, calls.running)
     if (one->child == call.child) {
@@ -444,19 +422,11 @@ remote_send_end (struct run_capture call, struct schema_ref answer)
 }
 
 struct run_capture
-remote_send_start (const char *peer_via, const struct conf_node *node,
-                   const char *const *words, const char *input)
+remote_call_start (const char *peer_via, const struct conf_node *node,
+                   const char *const *words, const char *input, bool is_query)
 {
-  return start_there (peer_via, node, words, input, false);
-}
-
-pid_t
-remote_start_node (const char *peer_via, const struct conf_node *node,
-                   const char *const *words, int socket)
-{
-  const char *const *command = remote_command (peer_via, node, words);
-
-  return command != NULL ? run_start (command, socket, -1) : -1;
+  return start_there (peer_via, node, words, input, is_query,
+                      is_query ? LIMIT_SSH_LOGIN_MS : command_limit_ms ());
 }
 
 char *

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * remote.h: runs duetctl or a script on another host.
+ * remote.h: runs duetctl or a script on another host.  Work that is no public
+ * command is a request (request.h).
  *
  * PEER_VIA is the program that connects, with its options, such as "ssh".  Each
  * word arrives as it is, whatever characters it has.
@@ -70,25 +71,16 @@ bool remote_ask (const char *peer_via, const struct conf_node *node,
 /* The same, but discards error messages. */
 bool remote_ask_quietly (const char *peer_via, const struct conf_node *node,
                          const char *const *words, struct schema_ref answer);
-/* The same with the time limit of remote_run.  INPUT is sent as standard input,
- * so it may contain secrets.
+/* The two halves of remote_ask, for request.c.  INPUT is the standard input.
+ * A query is as remote_ask_quietly.  Another call has the time limit of
+ * remote_run.  *STATUS gets the exit status.
  */
-bool remote_send (const char *peer_via, const struct conf_node *node,
-                  const char *const *words, struct schema_ref input,
-                  struct schema_ref answer);
-/* Reads what remote_send has sent to this process.  Returns false if that is no
- * JSON.
- */
-bool remote_read_input (struct schema_ref input);
-/* The two halves of remote_send, for calls that run at the same time. */
-struct run_capture remote_send_start (const char *peer_via,
+struct run_capture remote_call_start (const char *peer_via,
                                       const struct conf_node *node,
                                       const char *const *words,
-                                      const char *input);
-bool remote_send_end (struct run_capture call, struct schema_ref answer);
-/* Like run_start, for duetctl on NODE. */
-pid_t remote_start_node (const char *peer_via, const struct conf_node *node,
-                         const char *const *words, int socket);
+                                      const char *input, bool is_query);
+bool remote_call_end (struct run_capture call, struct schema_ref answer,
+                      int *status);
 /* Returns the command line that runs duetctl with WORDS on NODE, or NULL after
  * printing an error.  It is valid until the next call of a function here.
  */

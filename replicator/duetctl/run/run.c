@@ -357,13 +357,14 @@ run_capture_start (const char *const *words, const char *input, bool is_quiet,
 }
 
 char *
-run_capture_end (struct run_capture capture)
+run_capture_result (struct run_capture capture, int *status)
 {
   char *text = NULL;
 
+  *status = RUN_FAILED;
   if (capture.child <= 0)
     return NULL;
-  if (wait_for_program (capture.child, capture.limit_ms) == 0) {
+  if ((*status = wait_for_program (capture.child, capture.limit_ms)) == 0) {
     size_t length = (size_t) lseek (capture.output, 0, SEEK_END);
 
     text = length <= OUTPUT_MAX ? calloc (1, length + 1) : NULL;
@@ -374,6 +375,12 @@ run_capture_end (struct run_capture capture)
   }
   close (capture.output);
   return text;
+}
+
+char *
+run_capture_end (struct run_capture capture)
+{
+  return run_capture_result (capture, &(int){ 0 });
 }
 
 char *

@@ -69,6 +69,8 @@ struct run_capture run_capture_start (const char *const *words,
                                       const char *input, bool is_quiet,
                                       uint64_t limit_ms);
 char *run_capture_end (struct run_capture capture);
+/* The same, and sets *STATUS as run_program does. */
+char *run_capture_result (struct run_capture capture, int *status);
 /* Like run_capture, but the output is made printable. */
 char *run_for_text (const char *const *words, const char *input,
                     uint64_t limit_ms);

@@ -16,6 +16,7 @@
 #include "clients.h"
 #include "duetctl/host/files.h"
 #include "duetctl/run/reach.h"
+#include "duetctl/run/request.h"
 #include "health/proxy-ask.h"
 
 enum {
@@ -117,9 +118,8 @@ clients_ask_host (struct clients *clients, const char *volume, const char *via,
   AUTO (clients, answer) = {};
   struct clients_of_host host = {};
   bool answers = via != NULL &&
-    remote_ask_quietly (via, node,
-                        WORDS ("clients", volume, "--second", "--json"),
-                        AS (clients, &answer));
+    request_ask (via, node, REQ_CLIENTS, SUBJECT (volume),
+                 AS (clients, &answer));
 
   if (answer.count > 0) {
     host = answer.at[0];

@@ -32,6 +32,7 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/host/task.h"
+#include "duetctl/run/request.h"
 #include "base/values.h"
 #include "image-file.h"
 
@@ -227,6 +228,16 @@ start_alone (struct creation *creation)
 
 /* ---------------------------------------------------------------- the peer */
 
+#define SELF volume_request
+SCHEMA_STRUCT (volume_request, OBJECT, FIELD (name, "name", .is_needed = true),
+               FIELD (size, "size"), FIELD (new_name, "new_name"),
+               FIELD (pool, "pool", .keeps_null = true),
+               FIELD (number, "number"), FIELD (ids, "ids", .keeps_null = true),
+               FIELD (if_unused, "if_unused"), FIELD (unused, "unused"),
+               FIELD (attempt, "attempt"), FIELD (keep, "keep"),
+               FIELD (data, "data"));
+#undef SELF
+
 static const struct conf_node *
 peer_of (const struct creation *creation)
 {
@@ -248,26 +259,19 @@ create_on_peer (const struct creation *creation, bool attempt)
 {
   const struct volume_request *request = creation->request;
   const struct conf_node *peer = peer_of (creation);
-  const char *number = files_text ("--number=%ld", creation->number);
-  const char *pool = files_text ("--pool=%s", creation->pool);
-  const char *words[9] = { "create", request->name, request->size, number,
-                           "--second" };
-  size_t count = 5;
+  struct volume_request there = *request;
   int status;
 
-  if (attempt)
-    words[count++] = "--attempt";
-  if (request->keep)
-    words[count++] = "--keep";
-  if (request->pool != NULL)
-    words[count++] = pool;
+  there.number = creation->number;
+  there.attempt = attempt;
   /* If the deletion of an earlier volume with this name is still pending,
    * complete it first, on both nodes.
    */
   status = delete_resume (request->name, true);
   if (status != EXIT_OK)
     return status;
-  status = remote_run (request->peer_via, peer, words);
+  status = request_run (request->peer_via, peer, REQ_CREATE,
+                        AS (volume_request, &there));
   if (status != EXIT_OK && status != EXIT_TAKEN && status != PEER_LOST)
     complain ("%s: not created on %s (%s %s).", request->name, peer->name,
               request->peer_via, reach_address (peer));
@@ -313,7 +317,7 @@ show_second_step (const struct creation *creation)
   const struct volume_request *request = creation->request;
 
   printf ("%s: this node waits for %s.  Run this there, as root:\n"
-          "  duetctl create %s %s --second --number=%ld%s%s%s\n",
+          "  duetctl create %s %s --number=%ld%s%s%s\n",
           request->name, peer_of (creation)->name, request->name, request->size,
           creation->number, request->keep ? " --keep" : "",
           request->pool != NULL ? " --pool=" : "",
@@ -566,7 +570,7 @@ let_peer_finish (struct creation *creation)
 
   if (!is_on_peer (creation))
     return true;
-  peer = remote_reach (request->peer_via, peer_of (creation));
+  peer = request_reach (request->peer_via, peer_of (creation));
   creation->peer_is_away = peer == PEER_AWAY;
   /* Skip this step in "duetctl finish", or each node would wait for the other.
    */
@@ -674,7 +678,7 @@ create_volume (const struct volume_request *request)
   return status;
 }
 
-/* Completes an interrupted "create --second" as far as its configuration is
+/* Completes an interrupted creation on the second node, if its configuration is
  * written.  The first node may never repeat the command, because the nodes can
  * connect before the task ends.  If it does, it replaces an unused volume.
  */

@@ -9,6 +9,7 @@
 #include "create.h"
 #include "delete.h"
 #include "duetctl/host/task.h"
+#include "duetctl/run/request.h"
 
 /* Adds the ports and the id of the local volume to TASK.  Existing entries are
  * kept.  They belong to an older volume of this name, which the other node has
@@ -101,26 +102,18 @@ static int
 delete_on_peer (const char *name, const struct task_deletion *task)
 {
   const struct conf_node *peer = &task->peer.node;
-  CLEANUP_FREE char *ids = NULL;
+  CLEANUP_FREE char *ids = lists_join (task->ids, ",");
   const char *via = task->peer.via;
-  const char *words[9] = { "delete", name, "--yes", "--second" };
-  size_t count = 4;
+  const struct volume_request request = {
+    name, .ids = task->ids.count > 0 ? ids : NULL, .data = task->erases,
+    .unused = task->only_unused, .if_unused = task->checks_clients
+  };
   /* The other node may have the volume under another name. */
   int status = rename_undo (name, true);
 
   if (status != EXIT_OK)
     return status;
-  if (task->erases)
-    words[count++] = "--data";
-  vector_foreach (id, task->ids)
-    format_append (&ids, "%s%s", ids != NULL ? "," : "--ids=", *id);
-  if (ids != NULL)
-    words[count++] = ids;
-  if (task->only_unused)
-    words[count++] = "--unused";
-  if (task->checks_clients)
-    words[count++] = "--if-unused";
-  status = remote_run (via, peer, words);
+  status = request_run (via, peer, REQ_DELETE, AS (volume_request, &request));
   if (status == EXIT_REFUSED && !volume_is_on_peer (via, peer, name, true))
     status = EXIT_OK;
   return status == EXIT_NO_VOLUME ? EXIT_OK : status;

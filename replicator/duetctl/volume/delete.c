@@ -24,6 +24,7 @@
 #include "delete.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
+#include "duetctl/run/request.h"
 
 /* Shows what is about to be deleted, before the user is asked to confirm. */
 static void
@@ -289,7 +290,7 @@ delete_first (const struct volume_request *request,
   if (request->peer_via == NULL && record_retires_this_host ())
     peer = NULL;
   if (request->peer_via != NULL && peer != NULL)
-    answer = remote_reach (request->peer_via, peer);
+    answer = request_reach (request->peer_via, peer);
   if (answer == PEER_READY)
     clients.peer_via = request->peer_via;
   if (answer == PEER_REFUSES || !may_delete (request, &clients))
@@ -317,18 +318,15 @@ delete_there (const struct volume_request *request,
 {
   struct client_query clients = { request->name, NULL, peer, request->peer_via,
                                   request->is_fenced };
-  const char *words[] = { "delete",
-                          request->name,
-                          "--yes",
-                          "--second",
-                          request->data ? "--data" : NULL,
-                          NULL };
+  const struct volume_request there = { request->name, .data = request->data };
   bool ready = peer != NULL && request->peer_via != NULL &&
-    request->confirmed && remote_reach (request->peer_via, peer) == PEER_READY;
+    request->confirmed && request_reach (request->peer_via, peer) == PEER_READY;
 
   if (ready && !may_delete (request, &clients))
     return EXIT_REFUSED;
-  if (!ready || remote_run (request->peer_via, peer, words) != EXIT_OK) {
+  if (!ready ||
+      request_run (request->peer_via, peer, REQ_DELETE,
+                   AS (volume_request, &there)) != EXIT_OK) {
     volume_report_missing (request->name);
     return EXIT_NO_VOLUME;
   }
@@ -354,8 +352,8 @@ delete_locked (const struct volume_request *request)
 int
 delete_volume (const struct volume_request *request)
 {
-  /* For a user, a missing volume is an ordinary error.  duetctl on the other
-   * node, which passes --second, needs a separate exit status for it.
+  /* For a user, a missing volume is an ordinary error.  The other node
+   * needs a separate exit status for it.
    */
   int absent = request->second ? EXIT_NO_VOLUME : EXIT_REFUSED;
 

@@ -10,6 +10,7 @@
 #include "base/fileio.h"
 #include "duetctl/host/applied.h"
 #include "duetctl/host/task.h"
+#include "duetctl/run/request.h"
 #include "volumes.h"
 
 /* The lock of the pair itself can be held for hours. */
@@ -25,17 +26,24 @@ SCHEMA_STRUCT (pool_task, OBJECT, FIELD (pool, "pool"),
                FIELD (peer_via, "peer_via"));
 #undef SELF
 
-/* Runs WORDS on each other host, until one fails.  Sets *LAST to that host. */
+#define SELF pool_change
+SCHEMA_STRUCT (pool_change, OBJECT, FIELD (name, "name", .is_needed = true),
+               FIELD_CONTENT (folders, "folders", .keeps_null = true));
+#undef SELF
+
+/* Sends CHANGE to each other host, until one fails.  Sets *LAST to that host. */
 static int
-run_on_others (const struct volume_conf *pair, const char *via,
-               const char *const *words, const char **last)
+send_to_others (const struct volume_conf *pair,
+                const struct pool_change *change, const char **last)
 {
+  enum request_id id = change->folders != NULL ? REQ_ADD_POOL : REQ_REMOVE_POOL;
   int status = EXIT_OK;
 
   volume_foreach_other (node, pair)
     if (status == EXIT_OK) {
       *last = node->name;
-      status = remote_run (via, node, words);
+      status = request_run (change->peer_via, node, id,
+                            AS (pool_change, change));
     }
   return status;
 }
@@ -43,16 +51,13 @@ run_on_others (const struct volume_conf *pair, const char *via,
 static int
 match_peer (const struct volume_conf *pair, const struct pool_task *task)
 {
-  const char *pool = task->pool;
-  const struct conf_line *line = pools_find (pair, pool);
-  const char *words[] = { "pool",
-                          line != NULL ? "add" : "remove",
-                          "--second",
-                          pool,
-                          line != NULL ? pools_folders (line) : NULL,
-                          NULL };
+  const struct conf_line *line = pools_find (pair, task->pool);
+  const struct pool_change change = { task->pool,
+                                      line != NULL ? pools_folders (line)
+                                                   : NULL,
+                                      .peer_via = task->peer_via };
 
-  return run_on_others (pair, task->peer_via, words, &(const char *){ "" });
+  return send_to_others (pair, &change, &(const char *){ "" });
 }
 
 /* The caller has the lock. */
@@ -101,21 +106,20 @@ store_pair (const struct volume_conf *pair, const char *text)
   return false;
 }
 
-/* Runs WORDS on the other host under a task, which stays if that host may have
+/* Sends CHANGE to the other host under a task, which stays if that host may have
  * changed.  Returns the exit status, or PEER_LOST.
  */
 static int
-change_peer (const struct volume_conf *pair, const char *pool,
-             const char *peer_via, const char *const *words)
+change_peer (const struct volume_conf *pair, const struct pool_change *change)
 {
-  const struct pool_task task = { pool, peer_via };
+  const struct pool_task task = { change->name, change->peer_via };
   const char *host = "the other host";
   /* If the other host refuses an earlier task, this command may be the fix. */
   int status = resume ();
 
   if (status != PEER_LOST)
     status = task_write (PAIR_NAME, TASK_POOL, AS (pool_task, &task))
-      ? run_on_others (pair, peer_via, words, &host)
+      ? send_to_others (pair, change, &host)
       : EXIT_REFUSED;
   /* In a cluster, the task undoes the change on the hosts before that one. */
   if (status != EXIT_OK && status != PEER_LOST) {
@@ -127,21 +131,22 @@ change_peer (const struct volume_conf *pair, const char *pool,
   if (status != EXIT_OK)
     complain ("pool %s: the command has failed on %s.  Nothing was changed on "
               "this host.",
-              pool, host);
+              change->name, host);
   return status;
 }
 
 bool
-pool_task_change (const struct volume_conf *pair, const char *pool,
-                  const char *peer_via, const char *const *words,
-                  const char *text)
+pool_task_change (const struct volume_conf *pair,
+                  const struct pool_change *change, const char *text)
 {
   bool done;
 
-  if (pair->node_count == 1 || peer_via == NULL)
+  if (pair->node_count == 1 || change->peer_via == NULL)
     return store_pair (pair, text);
-  done = change_peer (pair, pool, peer_via, words) == EXIT_OK &&
-    store_pair (pair, text);
+  volume_foreach_other (node, pair)
+    if (!request_check_release (change->peer_via, node))
+      return false;
+  done = change_peer (pair, change) == EXIT_OK && store_pair (pair, text);
   if (done)
     task_end (PAIR_NAME, TASK_POOL);
   else if (task_exists (PAIR_NAME, TASK_POOL))

@@ -20,6 +20,7 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/host/files.h"
+#include "duetctl/run/request.h"
 #include "base/fileio.h"
 
 enum { CONNECT_MS = 10000 };
@@ -217,8 +218,8 @@ undo_on_peer (const char *name, const struct task_rename *task)
 {
   const struct conf_node *peer = &task->peer.node;
   const char *via = task->peer.via;
-  int status = remote_run (via, peer,
-                           WORDS ("rename", task->new_name, name, "--second"));
+  const struct volume_request back = { task->new_name, .new_name = name };
+  int status = request_run (via, peer, REQ_RENAME, AS (volume_request, &back));
 
   /* The other node may have refused, because another volume has the name. */
   if (status == EXIT_NO_VOLUME ||
@@ -320,7 +321,7 @@ check_unused (const struct volume_request *request,
   struct client_query clients = { request->name, conf, peer, request->peer_via,
                                   request->second && conf->key != 0 };
   enum peer_answer answer = peer != NULL
-    ? remote_reach (request->peer_via, peer)
+    ? request_reach (request->peer_via, peer)
     : PEER_READY;
 
   if (answer == PEER_AWAY)
@@ -334,9 +335,8 @@ static int
 rename_there (const struct volume_request *request,
               const struct conf_node *peer)
 {
-  int status = remote_run (
-    request->peer_via, peer,
-    WORDS ("rename", request->name, request->new_name, "--second"));
+  int status = request_run (request->peer_via, peer, REQ_RENAME,
+                            AS (volume_request, request));
 
   if (status == PEER_LOST)
     complain ("%s: the connection to %s was lost.  When that host is back, run "

@@ -14,7 +14,7 @@
 #include "base/values.h"
 #include "duetctl/host/host.h"
 
-/* The options and arguments of the command line. */
+/* The options and arguments of the command line, or of another host. */
 struct volume_request {
   const char *name, *size;
   const char *new_name;  /* for rename */
@@ -39,6 +39,18 @@ struct volume_request {
   bool confirmed;      /* do not ask for confirmation */
 };
 
+/* The next line of a pool. */
+struct pool_change {
+  const char *name;
+  const char *folders; /* NULL: the pool is removed */
+  /* These are not sent. */
+  const char *peer_via; /* NULL: only this host is changed */
+  bool is_second;       /* the command was begun on another host */
+};
+
+SCHEMA_DECLARE (volume_request);
+SCHEMA_DECLARE (pool_change);
+
 /* Each returns the exit status. */
 int create_volume (const struct volume_request *request);
 int delete_volume (const struct volume_request *request);
@@ -61,13 +73,12 @@ int rename_volume (const struct volume_request *request);
  */
 int rename_undo (const char *name, bool on_peer);
 
-/* Runs the pool command WORDS on the other host, unless PEER_VIA is NULL.  Then
- * stores TEXT as pair.conf of this host.  Returns false after printing an
- * error.  The caller has read PAIR under pool_task_lock.
+/* Sends CHANGE to the other hosts, and then stores TEXT as pair.conf of this
+ * host.  Returns false after printing an error.  The caller has read PAIR under
+ * pool_task_lock.
  */
-bool pool_task_change (const struct volume_conf *pair, const char *pool,
-                       const char *peer_via, const char *const *words,
-                       const char *text);
+bool pool_task_change (const struct volume_conf *pair,
+                       const struct pool_change *change, const char *text);
 /* Like task_lock, for the pool= lines. */
 int pool_task_lock (bool first);
 /* Resumes the task (task.h) of pool_task_change.  Returns the exit status, or

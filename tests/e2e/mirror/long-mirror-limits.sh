@@ -65,13 +65,14 @@ new_state 4
 fake_clock gamma
 
 echo 'a site that is silent or sends only heartbeats, and a lock that stays'
-fast="faketime -m -f '+0 x500' duetctl mirror"
+fast="faketime -m -f '+0 x500' duetctl"
+round="request mirror-round '{\"name\": \"offsite\"}'"
 gives_up gamma 'does not answer' \
-  "mkfifo silent; $fast sync offsite --second <> silent > /dev/null"
+  "mkfifo silent; $fast $round <> silent > /dev/null"
 gives_up gamma 'makes no progress' \
-  "$fast sync offsite --second < /dev/zero > /dev/null"
+  "$fast $round < /dev/zero > /dev/null"
 gives_up gamma 'another duetctl still works' \
-  "flock /var/lib/duet-mirror/offsite/lock $fast hold offsite"
+  "flock /var/lib/duet-mirror/offsite/lock $fast mirror hold offsite"
 
 echo 'the other host gets full'
 on_machine alpha bash -c 'head -c 36M /dev/urandom > random'

@@ -210,7 +210,7 @@ echo 'The page has the whole of a power cut with 150 volumes'
 jq -n '{events: [("takeover", "pause", "resync") as $kind | range(150) |
   {time_us: (now * 1000000 | floor), host: "delta", kind: $kind,
    volume: "vm\(.)", text: "an event"}]}' > "$(root_of alpha)/root/events"
-on_machine alpha sh -c 'duetctl history --second < /root/events'
+on_machine alpha sh -c 'duetctl request store-events < /root/events'
 wait_for 60 "on_machine alpha duetctl monitor > /dev/null
   on_machine alpha curl -s -u '$(page_login alpha)' \
     127.0.0.1:17099/cluster.json > '$dir/says'

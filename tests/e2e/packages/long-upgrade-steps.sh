@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The steps of docs/upgrading.md upgrade a pair with a witness, and a cluster,
 # from 0.8.  A guest writes on each host meanwhile, and sees no error.  While
-# the hosts have different releases, each can create and delete volumes.
+# the hosts have different releases, each has its health and a maintenance.  A
+# cluster also creates and deletes volumes then, and a pair refuses that.
 # Afterwards, the copies are equal, and the volumes survive a power cut.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/upgrade-functions.sh
@@ -47,21 +48,51 @@ use_commands ()
   succeeds "$2" delete two --data --yes
 }
 
+# alpha has the new release, and beta has 0.8.
+use_both_releases ()
+{
+  local name old='beta has an older release of duet'
+  for name in alpha beta; do
+    is_healthy $name
+    succeeds $name host maintenance
+    succeeds $name host maintenance --stop
+  done
+  succeeds alpha history
+  said "$old"
+  refused_at 1 "$old" alpha pool add other /var/lib/duet
+  if [ ${#all[@]} -gt 2 ]; then
+    use_commands alpha beta
+    use_commands beta alpha
+    refused_at 1 'gamma has an older release of duet' \
+      alpha move alpha --from=alpha --to=gamma
+    return
+  fi
+  refused_at 1 "$old" alpha create one 4M
+  refused_at 1 "$old" alpha rename idle other
+  refused_at 1 "$old" alpha delete idle --data --yes
+  refused_at 1 'alpha refuses this command of duet 0.8' beta create one 4M
+  refused_at 1 'alpha refuses this command of duet 0.8' beta rename idle other
+  for name in alpha beta; do
+    is_healthy $name
+    runs $name 'cd /etc/duet; test -e idle.conf; ! ls one.* other.* idle.*ing'
+  done
+  # 0.8 deletes its own copy first.  The task ends after the upgrade.
+  refused_at 1 'not deleted on alpha yet' beta delete idle --data --yes
+}
+
 upgrade_all ()
 {
   local name guest
   publish_for_hosts "$dir/duet/build/deb"
   for name in "${all[@]}"; do
-    all_is_well "$name"
+    [ "${#all[@]} $name" = '2 beta' ] || all_is_well "$name"
     upgrade_host "$name"
-    if [ "$name" = alpha ]; then
-      use_commands alpha beta
-      use_commands beta alpha
-    fi
+    [ "$name" != alpha ] || use_both_releases
     for guest in "${all[@]}"; do
       guest_progresses "$guest"
     done
   done
+  wait_for 60 "! on_machine alpha test -e /etc/duet/idle.conf"
   for name in "${all[@]}"; do
     succeeds "$name" check
     is_healthy "$name"
@@ -95,8 +126,10 @@ upgrade_pair ()
   for name in "${all[@]}"; do
     succeeds "$name" create "$name" 16M
   done
+  succeeds alpha create idle 4M
   start_guests
   upgrade_all
+  use_commands alpha beta
 }
 
 # beta has no copy of the volume that its guest uses.

@@ -25,6 +25,7 @@
 #include "duetctl/mirror/sender.h"
 #include "duetctl/mirror/source.h"
 #include "duetctl/volume/volumes.h"
+#include "duetctl/commands/answers.h"
 
 /* ------------------------------------------------------------- the mirror */
 
@@ -548,44 +549,70 @@ receive_volumes (struct mirror *mirror, struct line *line, const char *via)
 
 /* ------------------------------------------------------------ the command */
 
+/* One site sends, and the other one receives. */
+static int
+carry_out (const char *name, bool sends, struct line *other, const char *via)
+{
+  mirror_auto_t mirror = { .name = name };
+  bool done = sends
+    ? mirror_open_catalog (&mirror, name) && adopt_lock (&mirror, true) &&
+      send_volumes (&mirror, other)
+    : receive_volumes (&mirror, other, via != NULL ? via : "ssh");
+
+  return done ? EXIT_OK : EXIT_REFUSED;
+}
+
+static int
+answer_return (const char *name, bool sends)
+{
+  if (!mirror_check_name (name))
+    return EXIT_REFUSED;
+  line_auto_t *other = line_accept ();
+
+  return carry_out (name, sends, other, mirror_via ());
+}
+
+int
+answer_send_return (struct request_subject *mirror)
+{
+  return answer_return (mirror->name, true);
+}
+
+int
+answer_receive_return (struct request_subject *mirror)
+{
+  return answer_return (mirror->name, false);
+}
+
 int
 run_mirror_return (const struct command_line *line)
 {
-  bool sends = is_given (line, OPTION_TO), done;
-  bool is_second = is_given (line, OPTION_SECOND);
+  bool sends = is_given (line, OPTION_TO);
+  const char *name = line->words[0];
   const char *host = line->options[sends ? OPTION_TO : OPTION_FROM];
-  const char *via = is_second ? mirror_via () : line->peer_via;
-  /* The other side runs the same command with the opposite direction. */
-  const char *const *words = WORDS ("mirror", "return", "--second",
-                                    sends ? "--from=-" : "--to=-",
-                                    line->words[0]);
-  mirror_auto_t mirror = { .name = line->words[0] };
 
   if (sends == is_given (line, OPTION_FROM) ||
       (sends && is_given (line, OPTION_PEER_VIA)))
     return fail_with (EXIT_USAGE,
                       "give --to=HOST at the mirror, or --from=MIRROR on a "
                       "host of the pair.  --peer-via needs --from.");
-  if (!mirror_check_name (line->words[0]) ||
-      (!is_second && !access_check_host (host)))
+  if (!mirror_check_name (name) || !access_check_host (host))
     return EXIT_USAGE;
-  if (!is_second && !is_given (line, OPTION_YES) &&
+  if (!is_given (line, OPTION_YES) &&
       !terminal_confirm (
         "The promoted volumes replace the pair's volumes of the "
         "same names."))
     return EXIT_REFUSED;
-  line_auto_t *other = is_second ? line_accept ()
-                                 : line_connect (NULL, host, words);
+  line_auto_t *other = line_connect (
+    NULL, host, sends ? REQ_RECEIVE_RETURN : REQ_SEND_RETURN, name);
+  int status = carry_out (name, sends, other, line->peer_via);
 
-  done = sends ? mirror_open_catalog (&mirror, line->words[0]) &&
-      adopt_lock (&mirror, true) && send_volumes (&mirror, other)
-               : receive_volumes (&mirror, other, via != NULL ? via : "ssh");
-  if (!is_second && line_is_lost (other) && !line_has_begun (other))
+  if (line_is_lost (other) && !line_has_begun (other))
     complain (
       "a return needs root's login at %s, because the key of the rounds "
       "cannot write.  Run the command on a terminal and type the "
       "password, or forward your agent with ssh -A.  Or run it at the "
-      "other site, with %s=HOST.",
-      host, sends ? "--from" : "--to");
-  return done ? EXIT_OK : EXIT_REFUSED;
+      "other site, with %s=HOST.  If %s has duet 0.8, upgrade it first.",
+      host, sends ? "--from" : "--to", host);
+  return status;
 }

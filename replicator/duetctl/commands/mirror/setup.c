@@ -20,6 +20,7 @@
 #include "duetctl/mirror/sender.h"
 #include "duetctl/mirror/source-login.h"
 #include "duetctl/mirror/source.h"
+#include "duetctl/commands/answers.h"
 
 #define service_of(name) files_text ("duet-mirror@%s.service", name)
 #define node_of(host)    (&(struct conf_node){ host, host, 0 })
@@ -38,6 +39,11 @@ struct order {
   const char *public_key; /* NULL, or the key that the other side accepts */
   struct pairs root_keys; /* of the source's hosts; see source-login.h */
   bool has_pair, has_root_keys;
+};
+
+struct named_order {
+  const char *name; /* of the mirror */
+  struct order order;
 };
 
 /* The last item of an answer is an order, and each other one a host key. */
@@ -82,6 +88,11 @@ SCHEMA_STRUCT (order, OBJECT, FIELD_EXISTS (exists),
                FIELD (public_key, "public_key", .keeps_null = true),
                FIELD_OF (pairs, root_keys, "root_keys",
                          KNOWN_IF (has_root_keys)));
+#undef SELF
+
+#define SELF named_order
+SCHEMA_STRUCT (named_order, OBJECT, FIELD (name, "name", .is_needed = true),
+               FIELD_OF (order, order, "order", .is_needed = true));
 #undef SELF
 
 #define SELF answer_item
@@ -313,9 +324,9 @@ install_at (const char *name, const char *via, const struct conf_node *host,
             const struct order *order, struct answer *answer,
             struct pairs *root_keys)
 {
-  const char *words[] = { "mirror", "add", name, "--second", NULL };
-  bool done = remote_send (via, host, words, AS (order, order),
-                           AS (answer, answer));
+  const struct named_order request = { name, *order };
+  bool done = request_ask (via, host, REQ_ADD_MIRROR,
+                           AS (named_order, &request), AS (answer, answer));
 
   vector_foreach (item, *answer)
     vector_foreach (key, item->order.root_keys)
@@ -353,27 +364,33 @@ show_revocation (const char *name, struct revocation result)
   return result.text != NULL;
 }
 
-static int
-add_second (const char *name)
+int
+answer_revoke_login (struct named_order *request)
 {
-  AUTO (order, order) = {};
+  if (!mirror_check_name (request->name))
+    return EXIT_REFUSED;
+  AUTO (revocation, result) = revoke_here (request->name,
+                                           request->order.root_keys);
+
+  return result.text != NULL ? answers_reply (AS (revocation, &result))
+                             : EXIT_REFUSED;
+}
+
+int
+answer_add_mirror (struct named_order *request)
+{
+  const char *name = request->name;
+  struct order *order = &request->order;
   AUTO (answer, answer) = {};
 
-  remote_read_input (AS (order, &order));
-  if (!order.settings.exists && order.has_root_keys) {
-    AUTO (revocation, result) = revoke_here (name, order.root_keys);
-
-    if (result.text != NULL)
-      terminal_show_json (AS (revocation, &result));
-    return result.text != NULL ? EXIT_OK : EXIT_REFUSED;
-  }
-  if (!order.settings.exists || !install (name, &order, true))
+  if (!mirror_check_name (name) || !order->settings.exists ||
+      !install (name, order, true))
     return EXIT_REFUSED;
   AUTO (strings, keys) = access_host_keys ();
-  struct order own = { .exists = true, .has_root_keys = !order.is_mirror };
+  struct order own = { .exists = true, .has_root_keys = !order->is_mirror };
 
-  mirror_settings_set (&own.settings, &order.settings);
-  if (!order.is_mirror) {
+  mirror_settings_set (&own.settings, &order->settings);
+  if (!order->is_mirror) {
     own.root_keys = source_login_describe ();
     own.has_pair = source_list_pair (&(struct mirror){ .name = name },
                                      &own.pair);
@@ -382,8 +399,7 @@ add_second (const char *name)
     vector_add (&answer,
                 (struct answer_item){ .host_key = lists_copy_text (*key) });
   vector_add (&answer, (struct answer_item){ .order = own });
-  terminal_show_json (AS (answer, &answer));
-  return EXIT_OK;
+  return answers_reply (AS (answer, &answer));
 }
 
 /* Moves what another machine knows to ORDER.  The mirror's settings win. */
@@ -477,22 +493,21 @@ survey (const char *name)
 static bool
 revoke_login (const char *name, const char *mirror, struct pairs root_keys)
 {
-  const struct order order = { true, .root_keys = root_keys,
-                               .has_root_keys = true };
+  const struct named_order request = {
+    name, { true, .root_keys = root_keys, .has_root_keys = true }
+  };
   AUTO (revocation, result) = {};
 
   if (mirror == NULL)
     result = revoke_here (name, root_keys);
   else
-    remote_send ("ssh", node_of (mirror),
-                 WORDS ("mirror", "add", name, "--second"), AS (order, &order),
-                 AS (revocation, &result));
+    request_ask ("ssh", node_of (mirror), REQ_REVOKE_LOGIN,
+                 AS (named_order, &request), AS (revocation, &result));
   return show_revocation (name, result) ||
     fail_with (
            false,
            "%s: root of the source may still log in at the mirror, and erase "
-           "its states.  If the mirror has duet 0.8, upgrade it.  "
-           "Then run there: duetctl mirror add %s",
+           "its states.  Run there: duetctl mirror add %s",
            name, name);
 }
 
@@ -524,6 +539,9 @@ run_task (const char *name, const struct add_task *task,
     ? NULL
     : find_hosts ();
 
+  volume_foreach_other (peer, conf)
+    if (!request_check_release (task->peer_via, peer))
+      return EXIT_REFUSED;
   order_set (&order, &task->order);
   if (!order.is_mirror)
     order.has_pair = source_list_pair (&(struct mirror){ .name = name },
@@ -643,8 +661,6 @@ run_mirror_add (const struct command_line *line)
 
   if (!mirror_check_name (name))
     return EXIT_USAGE;
-  if (is_given (line, OPTION_SECOND))
-    return add_second (name);
   if ((status = add_locally (line)) != -1)
     return status;
   if (!read_hosts (line, &task) || !read_changes (line, &task.order.changes))
@@ -669,26 +685,22 @@ run_mirror_add (const struct command_line *line)
 static bool
 remove_at (const char *name, const char *via, const struct conf_node *host)
 {
-  const char *words[] = { "mirror", "remove", name, "--second", NULL };
-
-  if (remote_run (via, host, words) == EXIT_OK)
+  if (request_run (via, host, REQ_REMOVE_MIRROR, SUBJECT (name)) == EXIT_OK)
     return true;
   return fail_with (
     false, "%s: not removed on %s.  Run this there: duetctl mirror remove %s",
     name, host->name, name);
 }
 
+/* VIA reaches the other hosts of CONF, which may be NULL. */
 static bool
-remove_on_pair (const struct mirror *mirror, const struct command_line *line)
+remove_on_pair (const struct mirror *mirror, const struct volume_conf *conf,
+                const char *via)
 {
-  CLEANUP_CONF struct volume_conf *conf = is_given (line, OPTION_SECOND) ||
-      peer_via (line) == NULL
-    ? NULL
-    : find_hosts ();
   bool at_peer = true, is_clean;
 
   volume_foreach_other (peer, conf)
-    at_peer &= remove_at (mirror->name, peer_via (line), peer);
+    at_peer &= remove_at (mirror->name, via, peer);
   complain_silence (true);
   is_clean = own_tidy_all (mirror, OWN_NONE, 0);
   complain_silence (false);
@@ -724,6 +736,50 @@ remove_at_mirror (struct mirror *mirror, bool with_data)
   return done;
 }
 
+/* VIA is NULL if the other hosts of the pair are left alone. */
+static bool
+remove_mirror (struct mirror *mirror, bool with_data, const char *via)
+{
+  const char *name = mirror->name;
+  CLEANUP_CONF struct volume_conf *conf = mirror->catalog == NULL && via != NULL
+    ? find_hosts ()
+    : NULL;
+
+  volume_foreach_other (peer, conf)
+    if (!request_check_release (via, peer))
+      return false;
+  if (mirror->catalog != NULL)
+    vector_foreach (host, mirror->settings.hosts)
+      if (!request_check_release ("ssh", node_of (*host)))
+        return false;
+  task_end (name, TASK_MIRROR);
+  if (with_data)
+    task_end (name, TASK_PROMOTE);
+  /* A round that the other side has started ends at its next survey. */
+  return sync_set_timer (name, false) &&
+    run_program (WORDS ("systemctl", "stop", "--quiet", service_of (name))) ==
+    0 &&
+    access_remove (name) &&
+    files_delete (mirror_path (name, MIRRORS_SETTINGS)) &&
+    files_delete (mirror_path (name, MIRRORS_REPORT)) &&
+    files_delete (mirror_path (name, MIRRORS_VERIFIED)) &&
+    (mirror->catalog != NULL ? remove_at_mirror (mirror, with_data)
+                             : remove_on_pair (mirror, conf, via));
+}
+
+int
+answer_remove_mirror (struct request_subject *subject)
+{
+  const char *name = subject->name;
+  mirror_auto_t mirror = { .name = NULL };
+
+  return mirror_check_name (name) &&
+      (!files_exists (mirror_path (name, "")) ||
+       (mirror_open (&mirror, name) && remove_mirror (&mirror, false, NULL)))
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
 int
 run_mirror_remove (const struct command_line *line)
 {
@@ -731,9 +787,6 @@ run_mirror_remove (const struct command_line *line)
   mirror_auto_t mirror = { .name = NULL };
   bool with_data = is_given (line, OPTION_DATA);
 
-  if (is_given (line, OPTION_SECOND) && mirror_check_name (name) &&
-      !files_exists (mirror_path (name, "")))
-    return EXIT_OK;
   if (!mirror_open (&mirror, name))
     return EXIT_REFUSED;
   if (with_data && mirror.catalog == NULL)
@@ -743,24 +796,11 @@ run_mirror_remove (const struct command_line *line)
   if (with_data && !is_given (line, OPTION_YES) &&
       !terminal_confirm ("Delete all states of this mirror?"))
     return EXIT_REFUSED;
-  task_end (name, TASK_MIRROR);
-  if (with_data)
-    task_end (name, TASK_PROMOTE);
-  /* A round that the other side has started ends at its next survey. */
-  if (!sync_set_timer (name, false) ||
-      run_program (WORDS ("systemctl", "stop", "--quiet", service_of (name))) !=
-        0 ||
-      !access_remove (name) ||
-      !files_delete (mirror_path (name, MIRRORS_SETTINGS)) ||
-      !files_delete (mirror_path (name, MIRRORS_REPORT)) ||
-      !files_delete (mirror_path (name, MIRRORS_VERIFIED)) ||
-      !(mirror.catalog != NULL ? remove_at_mirror (&mirror, with_data)
-                               : remove_on_pair (&mirror, line)))
+  if (!remove_mirror (&mirror, with_data, peer_via (line)))
     return EXIT_REFUSED;
-  if (!is_given (line, OPTION_SECOND))
-    printf ("%s: removed%s\n", name,
-            with_data ? ""
-                      : ".  The states stay until you run the command with "
-                        "--data at the mirror.");
+  printf ("%s: removed%s\n", name,
+          with_data ? ""
+                    : ".  The states stay until you run the command with "
+                      "--data at the mirror.");
   return EXIT_OK;
 }

@@ -12,6 +12,7 @@
 #include "duetctl/mirror/round.h"
 #include "duetctl/mirror/sender.h"
 #include "duetctl/mirror/source.h"
+#include "duetctl/commands/answers.h"
 
 enum { NICENESS = 10 }; /* of a round and its ssh: guests go first */
 enum { RECENT_S = 14 * 24 * 3600 }; /* as for the monthly verify of a volume */
@@ -239,12 +240,22 @@ open_with_low_priority (struct mirror *mirror, const char *name)
 }
 
 int
+answer_mirror_round (struct request_subject *subject)
+{
+  mirror_auto_t mirror = { .name = NULL };
+
+  return open_with_low_priority (&mirror, subject->name)
+    ? sync_opened (&mirror, true, ROUND_NOW)
+    : EXIT_REFUSED;
+}
+
+int
 run_mirror_sync (const struct command_line *line)
 {
   mirror_auto_t mirror = { .name = NULL };
 
   return open_with_low_priority (&mirror, line->words[0])
-    ? sync_opened (&mirror, is_given (line, OPTION_SECOND),
+    ? sync_opened (&mirror, false,
                    is_given (line, OPTION_SCHEDULED) ? ROUND_SCHEDULED
                                                      : ROUND_NOW)
     : EXIT_REFUSED;
