@@ -95,7 +95,7 @@ answer_by_name (char **words, char **input)
                     name);
 }
 
-/* ----------------------------------------------------------- the words of 0.8 */
+/* --------------------------------------------------------- the words of 0.8 */
 
 static bool
 has_step (const char *input, const char *step)

@@ -11,7 +11,6 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/maintenance/service.h"
-#include "duetctl/commands/answers.h"
 
 enum { POLL_MS = 2000 };
 
@@ -358,16 +357,4 @@ run_host_maintenance (const struct command_line *line)
     return await_end (&service, node, line->timeout_ms);
   return node == NULL || node == service.me ? begin_here (&service, line)
                                             : begin_on (&service, line, node);
-}
-
-int
-answer_check_maintenance (struct request *)
-{
-  return service_answer () ? EXIT_OK : EXIT_REFUSED;
-}
-
-int
-answer_store_maintenance (struct service_change *change)
-{
-  return service_follow (change) ? EXIT_OK : EXIT_REFUSED;
 }

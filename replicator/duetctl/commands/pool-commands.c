@@ -169,7 +169,8 @@ new_text (const struct volume_conf *pair, const struct conf_line *omitted,
   return text;
 }
 
-/* Sends CHANGE to the other host, and then stores TEXT as pair.conf of this host.  Returns the exit status.
+/* Sends CHANGE to the other host, and then stores TEXT as pair.conf of this
+ * host.  Returns the exit status.
  */
 static int
 change_both (const struct pool_change *change, const struct volume_conf *pair,

@@ -119,10 +119,10 @@ table_of_missing (const struct load *load)
   struct table table = table_new (NULL);
 
   vector_foreach (host, load->missing_hosts)
-    table_add (
-      table_new_row (&table),
-      "%s is missing: it is down, refuses the login, or needs the upgrade of duet",
-      *host);
+    table_add (table_new_row (&table),
+               "%s is missing: it is down, refuses the login, or needs "
+               "an upgrade",
+               *host);
   return table;
 }
 

@@ -20,19 +20,19 @@ SCHEMA_STRUCT (service_answer, OBJECT, FIELD_KEY (host),
 
 SCHEMA_VECTOR (service_answers, MAP, service_answer);
 
-bool
-service_answer (void)
+int
+service_answer (struct request *)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   AUTO (service_answer, answer) = {};
 
   if (cluster_exists () && !cluster_open (&cluster))
-    return false;
+    return EXIT_REFUSED;
   if (cluster.etcd != NULL)
     answer.unreachable = etcd_check_list_unreachable (&cluster);
   answer.time_s = (uint64_t) time (NULL);
   terminal_show_json (AS (service_answer, &answer));
-  return true;
+  return EXIT_OK;
 }
 
 void

@@ -129,12 +129,12 @@ edit_file (const struct volume_conf *pair, const struct service_change *change)
   return good;
 }
 
-bool
-service_follow (const struct service_change *change)
+int
+service_follow (struct service_change *change)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
 
-  return pair != NULL && edit_file (pair, change);
+  return pair != NULL && edit_file (pair, change) ? EXIT_OK : EXIT_REFUSED;
 }
 
 static bool

@@ -46,8 +46,8 @@ int service_open (struct service *service);
 void service_close (struct service *service);
 /* Call this once, before service_find_members and service_begin. */
 void service_ask_hosts (struct service *service);
-/* Prints the answer to that question of another host. */
-bool service_answer (void);
+/* The handler of that request of another host. */
+int service_answer (struct request *request);
 /* Describes the cluster's etcd without this host. */
 struct gate_members service_find_members (const struct service *service);
 /* Checks that no move in the record begins or ends on this host. */
@@ -56,8 +56,8 @@ bool service_check_moves (const struct cluster *cluster);
 bool service_begin (struct service *service, uint64_t wanted_s);
 /* Ends the maintenance in service->state, and no other one. */
 bool service_end (struct service *service);
-/* Stores the CHANGE that the other host of a pair has sent. */
-bool service_follow (const struct service_change *change);
+/* The handler that stores the CHANGE of the other host of a pair. */
+int service_follow (struct service_change *change);
 
 /* Ends the maintenance of this host if it has restarted or its time is over,
  * and if all its copies are in sync, with their snapshots.

@@ -30,8 +30,8 @@ struct line_payload {
   size_t length;
 };
 
-/* Sends the request ID for the mirror NAME to HOST.  OPTIONS are for ssh.  If they are NULL, the
- * user may type a password, and sees all messages.
+/* Sends the request ID for the mirror NAME to HOST.  OPTIONS are for ssh.  If
+ * they are NULL, the user may type a password, and sees all messages.
  */
 struct line *line_connect (const char *const *options, const char *host,
                            enum request_id id, const char *name);

@@ -36,10 +36,10 @@ ROW (EVENTS, "events", QUERY, history_message, answer_events, NULL)
 ROW (STORE_EVENTS, "store-events", QUERY, history_message, answer_store_events,
      NULL)
 ROW (NOTICE, "notice", QUERY, request, answer_notice, NULL)
-ROW (CHECK_MAINTENANCE, "check-maintenance", QUERY, request,
-     answer_check_maintenance, "host maintenance --second")
+ROW (CHECK_MAINTENANCE, "check-maintenance", QUERY, request, service_answer,
+     "host maintenance --second")
 ROW (STORE_MAINTENANCE, "store-maintenance", SILENT, service_change,
-     answer_store_maintenance, "host maintenance --second JSON")
+     service_follow, "host maintenance --second JSON")
 
 /* Volumes and pools. */
 ROW (CREATE, "create", STATUS, volume_request, answer_create, NULL)

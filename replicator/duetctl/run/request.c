@@ -51,11 +51,12 @@ encode (enum request_id id, struct schema_ref argument)
                                                   : NULL;
   const char *json = dump != NULL ? dump : "{}";
   CLEANUP_FREE char *form = row->old_words != NULL
-    ? format_text ("duetctl %s", row->old_words)
-    : format_text ("duetctl " REQUEST_COMMAND " %s%s", row->name,
+    ? format_text ("%s", row->old_words)
+    : format_text (REQUEST_COMMAND " %s%s", row->name,
                    row->way > WAY_QUERY ? " JSON" : "");
 
   strings_clear (&words);
+  lists_add_text (&words, "duetctl");
   free (input);
   input = format_text ("%s", json);
   for (char *rest = form, *word; (word = strsep (&rest, " ")) != NULL;)

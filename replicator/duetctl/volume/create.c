@@ -228,16 +228,6 @@ start_alone (struct creation *creation)
 
 /* ---------------------------------------------------------------- the peer */
 
-#define SELF volume_request
-SCHEMA_STRUCT (volume_request, OBJECT, FIELD (name, "name", .is_needed = true),
-               FIELD (size, "size"), FIELD (new_name, "new_name"),
-               FIELD (pool, "pool", .keeps_null = true),
-               FIELD (number, "number"), FIELD (ids, "ids", .keeps_null = true),
-               FIELD (if_unused, "if_unused"), FIELD (unused, "unused"),
-               FIELD (attempt, "attempt"), FIELD (keep, "keep"),
-               FIELD (data, "data"));
-#undef SELF
-
 static const struct conf_node *
 peer_of (const struct creation *creation)
 {

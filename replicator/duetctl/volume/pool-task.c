@@ -26,12 +26,7 @@ SCHEMA_STRUCT (pool_task, OBJECT, FIELD (pool, "pool"),
                FIELD (peer_via, "peer_via"));
 #undef SELF
 
-#define SELF pool_change
-SCHEMA_STRUCT (pool_change, OBJECT, FIELD (name, "name", .is_needed = true),
-               FIELD_CONTENT (folders, "folders", .keeps_null = true));
-#undef SELF
-
-/* Sends CHANGE to each other host, until one fails.  Sets *LAST to that host. */
+/* Sends CHANGE to each other host, until one fails.  *LAST is that host. */
 static int
 send_to_others (const struct volume_conf *pair,
                 const struct pool_change *change, const char **last)
@@ -106,8 +101,8 @@ store_pair (const struct volume_conf *pair, const char *text)
   return false;
 }
 
-/* Sends CHANGE to the other host under a task, which stays if that host may have
- * changed.  Returns the exit status, or PEER_LOST.
+/* Sends CHANGE to the other host under a task, which stays if that host may
+ * have changed.  Returns the exit status, or PEER_LOST.
  */
 static int
 change_peer (const struct volume_conf *pair, const struct pool_change *change)

@@ -21,9 +21,9 @@ sends ()
 
 echo 'a person adds the second copy'
 refused_at 0 '^  duetctl create data 4M --number=0$' alpha create data 4M
-refused_at 0 '' beta create data 4M --number=0
-refused_at 0 '' alpha wait insync data --timeout=60
-refused_at 6 'in use' beta create other 4M --number=0
+on_machine beta duetctl create data 4M --number=0
+on_machine alpha duetctl wait insync data --timeout=60
+refused_at 6 'is taken' beta create other 4M --number=0
 
 echo 'wrong requests'
 refused_at 2 '"elephant": no such request' alpha request elephant
@@ -34,7 +34,7 @@ refused_at 1 'alpha refuses this command of duet 0.8' \
   alpha delete data --yes --second
 [ "$(sends '{"step": "commit"}' host --second)" = 1 ] || fail 'a step of 0.8'
 grep -q 'refuses this command of duet 0.8' "$dir/says"
-refused_at 0 '' alpha wait insync data --timeout=60
+on_machine alpha duetctl wait insync data --timeout=60
 ! "$DUETCTL" --help | grep request || fail 'the help shows the requests'
 
 echo 'each row'
