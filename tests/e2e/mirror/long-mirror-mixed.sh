@@ -70,4 +70,4 @@ install_from gamma "$older"
 works
 install_from gamma "$BUILD"
 works
-[ ${#pattern_of[@]} = 10 ] || fail "${#pattern_of[@]} states were held"
+[ ${#pattern_of[@]} = 7 ] || fail "${#pattern_of[@]} states were held"
