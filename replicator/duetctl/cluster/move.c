@@ -473,6 +473,17 @@ read_keeper_once (struct move *move)
   return move->has_read_keeper;
 }
 
+static bool
+check_releases (const struct move *move)
+{
+  const struct cluster *cluster = move->cluster;
+  const char *via = volume_via (cluster->pair);
+
+  return request_check_release (
+           via, calls_node (cluster, view_host (cluster, move->change.to))) &&
+    request_check_release (via, move->keeper);
+}
+
 /* Without the lock, the last step cancels a move that has failed. */
 static bool
 move_from_here (struct move *move)
@@ -487,8 +498,8 @@ move_from_here (struct move *move)
   move->snapshot[0] = '\0';
   move->epoch = 0;
   move->control = find_node (move->name, (char[CONF_VOLUME]){ "" });
-  done = move->control != NULL && reach_keeper (move) &&
-    check_both_nodes (move) && read_keeper_once (move) &&
+  done = move->control != NULL && check_releases (move) &&
+    reach_keeper (move) && check_both_nodes (move) && read_keeper_once (move) &&
     (move->uses_other ? rebuild_from_keeper (move) : send_copy (move));
   if (!done) {
     delete_snapshots (move, move->control);

@@ -113,10 +113,8 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
   if (transfer == NULL ||
       socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
     abort ();
-  transfer->ssh = request_check_release (volume_via (conf), node)
-    ? request_open (volume_via (conf), node, REQ_RECEIVE_COPY,
-                    AS (request, &request), ends[1], -1)
-    : -1;
+  transfer->ssh = request_open (volume_via (conf), node, REQ_RECEIVE_COPY,
+                                AS (request, &request), ends[1], -1);
   close (ends[1]);
   setsockopt (ends[0], SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
   setsockopt (ends[0], SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
