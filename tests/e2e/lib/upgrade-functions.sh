@@ -29,6 +29,19 @@ publish_for_hosts ()
   done
 }
 
+# start_old_hosts HOST...: they get the repository with 0.8.
+start_old_hosts ()
+{
+  local name
+  all=("$@")
+  publish_for_hosts "$older/deb"
+  for name; do
+    runs "$name" "$(upgrading_commands 'Install with apt')"
+    runs "$name" 'duetctl --version'
+    said ' 0\.8\.0+'
+  done
+}
+
 guest_progresses ()
 {
   local count="$BUILD/tests/tool-writer count $dir/$1.state" goal

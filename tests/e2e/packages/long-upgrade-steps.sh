@@ -8,19 +8,6 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/upgrade-functions.sh
 
-# start_old_hosts HOST...: they get the repository with 0.8.
-start_old_hosts ()
-{
-  local name
-  all=("$@")
-  publish_for_hosts "$older/deb"
-  for name; do
-    runs "$name" "$(upgrading_commands 'Install with apt')"
-    runs "$name" 'duetctl --version'
-    said ' 0\.8\.0+'
-  done
-}
-
 # Each host gets a guest, whose volume has its name.
 start_guests ()
 {
