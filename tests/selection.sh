@@ -13,6 +13,8 @@ affected='
   replicator/duetctl/cluster/*   cluster/*
   replicator/duetctl/commands/host-*    cluster/*
   replicator/duetctl/*/rebalance.*      cluster/*
+  replicator/duetctl/commands/jobs.c    cluster/*
+  replicator/duetctl/commands/move.c    cluster/*
   replicator/duetctl/commands/mirror/*  mirror/* */test-cluster-mirror*
   replicator/duetctl/decide/pl*  cluster/*
   replicator/duetctl/mirror/*    mirror/* */test-cluster-mirror*

@@ -281,8 +281,16 @@ int run_host_maintenance (const struct command_line *line);
 int run_move (const struct command_line *line);
 int run_rebalance (const struct command_line *line);
 int run_rebalance_status (const struct command_line *line);
-int run_rebalance_pause (const struct command_line *line);
-int run_rebalance_cancel (const struct command_line *line);
+int run_rebalance_control (const struct command_line *line);
+int run_jobs (const struct command_line *line);
+int run_jobs_cancel (const struct command_line *line);
+
+struct cluster;
+
+/* Shows the rebalance ID until it has ended.  Returns the exit status. */
+int jobs_follow_rebalance (struct cluster *cluster,
+                           const struct command_line *line, uint64_t id);
+
 int run_teardown (const struct command_line *line);
 int run_apply (const struct command_line *line);
 int run_set (const struct command_line *line);

@@ -24,7 +24,7 @@ SYSTEMD := $(PACKAGING)/systemd
 # These units exist once for each host.
 HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service \
   duet-cluster.service duet-status.service duet-shutdown.service \
-  duet-pool-check.service duet-rebalance.service
+  duet-pool-check.service
 TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer \
   duet-pool-check.timer
 ALWAYS_ON := duet-finish.service duet-pool-check.timer
@@ -81,7 +81,7 @@ install-files: installed
 	    > $(DESTDIR)$(own_place)/nbdkit; \
 	  chmod 755 $(DESTDIR)$(own_place)/nbdkit; }
 	install -m 644 $(MAN) $(DESTDIR)$(mandir)/man1
-	for unit in duet duetproxy duet-attach duet-mirror duet-pool; do \
+	for unit in duet duetproxy duet-attach duet-mirror duet-move duet-pool; do \
 	  sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
 	    $(SYSTEMD)/$$unit@.service.in \
 	    > $(DESTDIR)$(unitdir)/$$unit@.service || exit 1; \
@@ -119,7 +119,7 @@ uninstall-files:
 	  $(addprefix $(DESTDIR)$(unitdir)/,duet@.service duetproxy@.service \
 	    duetproxy@.socket duet-attach@.service $(HOST_SERVICES) $(TIMERS) \
 	    duet-mirror@.service duet-mirror@.timer duet-pool@.service \
-	    duet-etcd.target $(WITNESS_DROP_IN) \
+	    duet-move@.service duet-etcd.target $(WITNESS_DROP_IN) \
 	    $(addprefix multi-user.target.wants/,$(ALWAYS_ON))) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
 	  $(DESTDIR)$(udevdir)/60-duet.rules $(DESTDIR)$(libvirtdir)/duet \

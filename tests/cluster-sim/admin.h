@@ -47,6 +47,7 @@ struct process *command_start (struct host *host, const char *line);
 /* Returns the exit status. */
 int command_await (struct process *process);
 void command_await_all (void);
+bool command_any_runs (void);
 void command_expect_success (struct process *process);
 /* The running command gets its answer after a while. */
 void command_answer_question (void);
@@ -84,6 +85,10 @@ extern struct interruptions {
 const char *interruptions_change (unsigned index, int *host_count);
 /* For process_schedule: tries all interruptions of interruptions.change. */
 int interruptions_run (struct process *process);
+
+/* --------------------------------------------------------------- meetings.c */
+
+void meet_other_operation (struct node *node);
 
 /* ------------------------------------------------------------ disk-drills.c */
 

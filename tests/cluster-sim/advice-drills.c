@@ -5,6 +5,7 @@
  * and it must succeed.  The seed chooses the kind.
  */
 #include "admin.h"
+#include "queue.h"
 
 enum { PATIENCE_MS = 200 * SECOND, FOREVER_MS = 100000 * SECOND };
 
@@ -132,9 +133,7 @@ interrupt_removal (struct node *node)
   host->is_unwanted = wanted == ADVICE_CONTINUE_REMOVAL;
   struct process *removal = command (other, "host remove %s --yes", host->name);
 
-  while (!is_true (
-    json_object_get (json_object_get (world.record, "hosts"), host->id),
-    "leaving"))
+  while (!queue_is_leaving (host))
     process_sleep (1);
   process_kill (removal);
   return from_health (other);
@@ -280,6 +279,22 @@ cancel_comparison (struct node *node)
   return from_refusal (move);
 }
 
+/* The first move waits for its host. */
+static json_t *
+move_twice (struct node *node)
+{
+  struct host *host = node->host, *other = node->peer->host;
+  const char *name = node->volume->name;
+  struct process *first = command (other, "move %s --from=%s", name,
+                                   host->name);
+
+  while (first->job->recorded_job == 0)
+    process_sleep (1);
+  process_kill (first);
+  world_cut_power (host, 100 * SECOND);
+  return from_refusal (command (other, "move %s --from=%s", name, other->name));
+}
+
 /* The second kind is advised when the command has asked for the new disk. */
 static json_t *
 break_disk (struct node *node)
@@ -317,6 +332,7 @@ static json_t *(*const situations[ADVICE_COUNT]) (struct node *) = {
   [ADVICE_APPLY] = change_address,
   [ADVICE_EDIT_ADDRESSES] = change_address,
   [ADVICE_DELETE_VOLUME] = lose_etcd_during_creation,
+  [ADVICE_CANCEL_JOB] = move_twice,
   [ADVICE_VERIFY] = cancel_comparison,
   [ADVICE_DELETE_FILES] = keep_superseded_copy,
   [ADVICE_REPLACE_DISK] = break_disk,

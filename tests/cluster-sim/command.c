@@ -139,7 +139,7 @@ command_start (struct host *host, const char *line)
   job->erases = strstr (line, "--data") != NULL;
   job->keeps = strstr (line, "--keep") != NULL;
   job->changes_hosts = is_word (job->verb, "host") ||
-    is_word (job->verb, "apply");
+    is_word (job->verb, "apply") || is_word (job->verb, "set");
   for (char **word = job->words; *word != NULL; word++)
     if (strstr (line, "--force") != NULL && world_find_host (*word) != NULL)
       rules_note_force (world_find_host (*word));
@@ -171,6 +171,15 @@ command_await_all (void)
 {
   while (command_count > 0)
     command_await (commands[--command_count]);
+}
+
+bool
+command_any_runs (void)
+{
+  for (size_t i = 0; i < command_count; i++)
+    if (!commands[i]->is_done)
+      return true;
+  return false;
 }
 
 void

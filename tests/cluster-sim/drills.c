@@ -231,7 +231,9 @@ restore_snapshot_of_move (struct node *node)
     process_sleep (1);
   world_back_up_host (host);
   world_back_up_host (other);
-  process_kill (move);
+  if (queue_find_unit (host, node->volume) != NULL)
+    process_kill (queue_find_unit (host, node->volume));
+  command_await (move);
   recovery_follow_advice ();
   world_restore_disk (host, 0);
   world_restore_disk (other, 0);
@@ -869,6 +871,13 @@ static const struct {
   DRILL (rebalance_after_wait),
   DRILL (cancel_running_move),
   DRILL (give_up_queued_move),
+  DRILL (kill_command_of_move),
+  DRILL (interrupt_unit_of_move),
+  DRILL (cancel_job_of_move),
+  DRILL (cancel_removal),
+  DRILL (repeat_failed_removal),
+  DRILL (remove_host_in_maintenance),
+  DRILL (cancel_rebuild),
   DRILL (lose_both_hosts_during_move),
   DRILL (lose_commit_of_move),
   DRILL (create_beside_read_only_pool),
@@ -913,6 +922,7 @@ static const struct {
   DRILL (name_dead_host),
   DRILL (name_dead_disk),
   DRILL (follow_printed_advice),
+  DRILL (meet_other_operation),
 };
 
 const char *

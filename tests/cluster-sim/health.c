@@ -3,7 +3,7 @@
  * health.c: the state that a cluster must reach once all faults have ended.
  */
 #include "health/pool-state.h"
-#include "world.h"
+#include "queue.h"
 
 static bool
 has_member (struct host *host, const struct model_volume *volume)
@@ -137,10 +137,7 @@ has_restored_host (void)
 static char *
 check_membership (const struct host *host)
 {
-  const json_t *entry = json_object_get (
-    json_object_get (world.record, "hosts"), host->id);
-
-  if (host->is_lost || is_true (entry, "leaving"))
+  if (host->is_lost || queue_is_leaving (host))
     return format_text ("%s is not removed", host->name);
   if (quorum_find (disk_text (host->disk, PAIR_FILE)) != world.etcd)
     return format_text ("%s uses a previous etcd", host->name);

@@ -1,47 +1,52 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * queue.c: guests that migrate, the commands and the unit of the queue, its
- * rules, and its drills.
+ * queue.c: guests that migrate, the commands and the units of the jobs, and
+ * their drills.
  */
 #include "queue.h"
 
 #include "admin.h"
-#include "duetctl/cluster/queue.h"
-#include "duetctl/host/maintenance.h"
 
 enum { QUEUE_MS = 900 * SECOND };
 
 bool queue_is_used;
 
-static struct process *units[ALL_HOSTS];
+static bool holds_units; /* none starts */
 static struct {
   struct host *guest; /* NULL: it does not run */
   bool has_direct_client;
-  bool was_queued;
-  bool must_stay; /* it has had that client since before it was queued */
+  struct process *units[ALL_HOSTS];
 } states[VOLUMES_MAX];
 
-#define unit_of(host)    units[(host) -world.hosts]
-#define state_of(volume) states[(volume) -model_volumes.list]
-#define volume_of(key)   rules_volume (strtoull (key, NULL, 16))
-#define queue_of(record) json_object_get (record, "queue")
-#define moves_of(record) json_object_get (queue_of (record), "moves")
-#define count_of(record, list) \
-  json_array_size (json_object_get (queue_of (record), list))
-#define has_moves(record) (count_of (record, "moves") > 0)
+#define state_of(volume)      states[(volume) -model_volumes.list]
+#define unit_of(host, volume) state_of (volume).units[(host) -world.hosts]
+#define last_plan()           queue_last_job (world.record, "rebalance")
+#define has_plan()            (count_of (last_plan (), "moves") > 0)
 #define has_copy(volume, host) \
   has_key (entry_hosts (entry_of (volume)), (host)->id)
 
-void
-queue_start_unit (void)
+struct process *
+queue_find_unit (const struct host *host, const struct model_volume *volume)
 {
-  struct process **unit = &unit_of (running->host);
+  struct process *unit = unit_of (host, volume);
 
-  if (*unit != NULL && !(*unit)->is_done)
+  return unit != NULL && !unit->is_done ? unit : NULL;
+}
+
+void
+queue_start_unit (uint64_t key)
+{
+  const struct model_volume *volume = rules_volume (key);
+
+  if (holds_units || queue_find_unit (running->host, volume) != NULL)
     return;
-  *unit = process_start (running->host, program_duetctl,
-                         WORDS ("duetctl", "rebalance", "--scheduled"));
-  (*unit)->job = NULL;
+  struct process *unit = process_start (
+    running->host, program_duetctl,
+    WORDS ("duetctl", "move", "--scheduled",
+           id_text (key, (char[ID_TEXT]){ "" })));
+
+  unit->job = NULL;
+  unit_of (running->host, volume) = unit;
 }
 
 int
@@ -50,104 +55,21 @@ queue_count_direct_clients (const struct node *node)
   return state_of (node->volume).has_direct_client;
 }
 
-/* -------------------------------------------------------------------- rules */
-
-static bool
-is_claimed (const json_t *record, uint64_t id, const json_t *move)
+const json_t *
+queue_find_busy_job (void)
 {
-  list_foreach (one, moves_of (record))
-    if (number_at (queue_of (record), "id") == id &&
-        number_at (one, "number") == number_at (move, "number"))
-      return number_at (one, "attempts") == number_at (move, "attempts");
-  return false;
+  list_foreach (job, jobs_of (world.record))
+    if (count_of (job, "moves") > 0)
+      return job;
+  return NULL;
 }
 
-static void
-check_claims (const json_t *before, const json_t *after)
+static struct process *
+cancel (const json_t *job)
 {
-  AUTO (maintenance, maintenance) = {};
+  uint64_t id = number_at (job, "id");
 
-  schema_parse (AS (maintenance, &maintenance),
-                json_object_get (after, "maintenance"));
-  list_foreach (move, moves_of (after)) {
-    const struct model_volume *volume = volume_of (text_at (move, "key"));
-    unsigned attempts = (unsigned) number_at (move, "attempts");
-
-    state_of (volume).was_queued = true;
-    if (number_at (move, "began_s") == 0 ||
-        is_claimed (before, number_at (queue_of (after), "id"), move))
-      continue;
-    trace ("CLAIM of %s, attempt %u", volume->name, attempts);
-    require (!is_true (queue_of (after), "paused"),
-             "queue: a move begins during a pause");
-    require (!maintenance_is_active (&maintenance),
-             "queue: a move begins during a maintenance");
-    require (attempts <= QUEUE_ATTEMPTS, "queue: a move is tried too often");
-  }
-}
-
-/* A move, unlike a rebuild, is owned by the host that it leaves. */
-static void
-check_new_moves (const json_t *before, const json_t *after)
-{
-  object_foreach (key, entry, json_object_get (after, "volumes")) {
-    const json_t *next = entry_next (entry);
-    const struct model_volume *volume = volume_of (key);
-    bool is_move = is_word (text_at (next, "owner"), text_at (next, "from"));
-
-    if (number_at (next, "serial") != number_at (after, "revision") ||
-        json_equal (entry,
-                    json_object_get (json_object_get (before, "volumes"), key)))
-      continue;
-    require (!is_move || state_of (volume).was_queued,
-             "queue: %s moves without a command", volume->name);
-    require (!is_move || !state_of (volume).must_stay,
-             "queue: the move of %s disconnects a client", volume->name);
-    require (is_move || running == NULL || running != unit_of (running->host),
-             "queue: the move of %s gives up an outdated copy", volume->name);
-  }
-}
-
-static uint64_t
-count_all (const json_t *record)
-{
-  return number_at (queue_of (record), "done") +
-    number_at (queue_of (record), "skipped") + count_of (record, "failed") +
-    count_of (record, "moves");
-}
-
-static void
-check_done (const json_t *before, const json_t *after)
-{
-  const json_t *old = queue_of (before), *new = queue_of (after);
-  uint64_t arrived = 0;
-
-  if (number_at (old, "id") != number_at (new, "id"))
-    return;
-  list_foreach (move, moves_of (before)) {
-    const json_t *hosts = entry_hosts (
-      entry_of (volume_of (text_at (move, "key"))));
-
-    arrived += has_key (hosts, text_at (move, "to")) &&
-      !has_key (hosts, text_at (move, "from"));
-  }
-  require (number_at (new, "done") <= number_at (old, "done") + arrived,
-           "queue: a move counts as done without its copy");
-  require (count_all (before) == count_all (after), "queue: a move disappears");
-}
-
-void
-queue_check_transaction (const struct job *job, const json_t *before,
-                         const json_t *after)
-{
-  require (
-    number_at (queue_of (before), "id") == number_at (queue_of (after), "id") ||
-      (job != NULL && is_word (job->verb, "rebalance") && !has_moves (before)),
-    "queue: the plan is replaced");
-  check_claims (before, after);
-  check_done (before, after);
-  if (job == NULL)
-    check_new_moves (before, after);
+  return command (any_running_host (), "jobs cancel %" PRIu64, id);
 }
 
 /* -------------------------------------------------------- the administrator */
@@ -187,7 +109,7 @@ connect_directly (struct model_volume *volume)
     return;
   trace ("DIRECT CLIENT of %s", volume->name);
   state_of (volume).has_direct_client = true;
-  state_of (volume).must_stay = !state_of (volume).was_queued;
+  queue_hold_volume (volume, true);
 }
 
 static void
@@ -209,7 +131,7 @@ queue_act (void)
   static const char *const verbs[] = { "pause",  "resume", "resume",
                                        "cancel", "status", "status --json" };
 
-  if (!has_moves (world.record) || pick (12) == 0)
+  if (!has_plan () || pick (12) == 0)
     start_plan ();
   else if (pick (3) == 0) {
     const char *verb = verbs[pick (sizeof verbs / sizeof verbs[0])];
@@ -218,6 +140,7 @@ queue_act (void)
   }
   else if (pick (10) == 0)
     migrate_guests ();
+  command (any_running_host (), "jobs %s", pick (2) ? "--json" : "");
   if (pick (25) == 0)
     connect_directly (any_volume ());
   /* The next fault then often meets a running move. */
@@ -229,7 +152,8 @@ queue_stop_guests (void)
 {
   model_volume_foreach (volume) {
     state_of (volume).guest = NULL;
-    state_of (volume).has_direct_client = state_of (volume).must_stay = false;
+    state_of (volume).has_direct_client = false;
+    queue_hold_volume (volume, false);
   }
   connect_guests ();
 }
@@ -238,9 +162,10 @@ static bool
 is_busy (void)
 {
   host_foreach (host)
-    if (unit_of (host) != NULL && !unit_of (host)->is_done)
-      return true;
-  return has_moves (world.record);
+    model_volume_foreach (volume)
+      if (queue_find_unit (host, volume) != NULL)
+        return true;
+  return queue_find_busy_job () != NULL;
 }
 
 /* Such a volume needs a decision of the administrator, and its move waits. */
@@ -260,10 +185,10 @@ queue_await_end (void)
 
   while (is_busy ()) {
     require (world.now_ms < until_ms, "recovery: the queue does not end");
-    if (has_moves (world.record) &&
-        (has_stuck_volume () || is_true (queue_of (world.record), "paused")))
-      command_await (command (any_running_host (), "rebalance %s",
-                              has_stuck_volume () ? "cancel" : "resume"));
+    if (queue_find_busy_job () != NULL && has_stuck_volume ())
+      command_await (cancel (queue_find_busy_job ()));
+    else if (has_plan () && is_true (last_plan (), "paused"))
+      command_await (command (any_running_host (), "rebalance resume"));
     process_sleep (10 * SECOND);
     recovery_follow_advice ();
   }
@@ -289,7 +214,7 @@ queue_plan (struct host *host)
 {
   struct process *process = command (host, "rebalance --yes");
 
-  while (!has_moves (world.record)) {
+  while (!has_plan ()) {
     require (!process->is_done, "status: rebalance queues nothing: %s",
              process->job->output.bytes);
     process_sleep (1);
@@ -339,26 +264,23 @@ expect_no_move (const struct model_volume *volume, const char *obstacle)
   uint64_t serial = number_at (entry_of (volume), "serial");
 
   process_sleep (100 * SECOND);
-  require (number_at (entry_of (volume), "serial") == serial &&
-             has_moves (world.record),
+  require (number_at (entry_of (volume), "serial") == serial && has_plan (),
            "queue: the move of %s does not wait for %s", volume->name,
            obstacle);
 }
 
-/* The obstacle arises before a timer has seen the plan. */
+/* The obstacle arises before a host has begun the move. */
 void
 rebalance_after_wait (struct node *node)
 {
   struct model_volume *volume = node->volume;
   struct host *guest = migrate_away (node), *host = node->host;
 
-  host_foreach (one)
-    one->timer_ms = world.now_ms + 25 * SECOND;
-  host_foreach (one)
-    if (one->timer != NULL)
-      process_kill (one->timer);
-  struct process *plan = queue_plan (guest);
+  holds_units = true;
   unsigned kind = pick (4);
+
+  queue_hold_volume (volume, kind == 3);
+  struct process *plan = queue_plan (guest);
 
   if (kind == 0)
     command_expect_success (command (any_host (), "rebalance pause"));
@@ -366,12 +288,12 @@ rebalance_after_wait (struct node *node)
     command_expect_success (command (host, "host maintenance %s", guest->name));
   else if (kind == 2)
     command_expect_success (command (host, "pause %s", volume->name));
-  else {
-    connect_directly (volume);
-    state_of (volume).must_stay = true;
-  }
+  else
+    state_of (volume).has_direct_client = true;
+  holds_units = false;
   expect_no_move (volume, "its obstacle");
-  state_of (volume).has_direct_client = state_of (volume).must_stay = false;
+  state_of (volume).has_direct_client = false;
+  queue_hold_volume (volume, false);
   if (kind == 0)
     command_expect_success (command (any_host (), "rebalance resume"));
   else if (kind == 1)
@@ -417,8 +339,168 @@ give_up_queued_move (struct node *node)
 
   guest->trouble_ends_ms[POOL_FULL] = world.now_ms + QUEUE_MS;
   require (command_await (plan) == EXIT_REFUSED &&
-             count_of (world.record, "failed") > 0 && !has_copy (volume, guest),
+             count_of (last_plan (), "failed") > 0 && !has_copy (volume, guest),
            "status: a move into a full pool is not given up");
   queue_stop_guests ();
   recovery_end_faults ();
+}
+
+/* ------------------------------------------------ drills for the other jobs */
+
+/* Returns when the job of the move is stored. */
+static struct process *
+queue_move (const struct node *node)
+{
+  struct process *move = command (any_running_host (), "move %s --from=%s",
+                                  node->name, node->host->name);
+
+  while (move->job->recorded_job == 0) {
+    require (!move->is_done, "status: move queues nothing: %s",
+             move->job->output.bytes);
+    process_sleep (1);
+  }
+  return move;
+}
+
+static void
+expect_copy (const struct model_volume *volume, const struct host *host,
+             bool stays)
+{
+  for (uint64_t until_ms = world.now_ms + QUEUE_MS; is_busy ();
+       process_sleep (SECOND))
+    require (world.now_ms < until_ms, "unattended: a job does not end");
+  require (has_copy (volume, host) == stays,
+           "unattended: the copy of %s on %s %s", volume->name, host->name,
+           stays ? "has moved" : "stays");
+}
+
+/* The command may be repeated, and then shows the same job. */
+void
+kill_command_of_move (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *host = node->host;
+  struct process *first = queue_move (node);
+
+  process_sleep (pick (pick (2) ? 20 : 2 * SECOND));
+  process_kill (first);
+  if (!volume->is_moving && has_copy (volume, host) && pick (2)) {
+    struct process *second = command_start (first->host, first->job->line);
+
+    command_expect_success (second);
+    require (second->job->recorded_job == first->job->recorded_job,
+             "queue: a repeated move adds another job");
+  }
+  expect_copy (volume, host, false);
+}
+
+void
+interrupt_unit_of_move (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *host = node->host;
+  struct process *move = queue_move (node);
+
+  while (!volume->is_moving)
+    process_sleep (1);
+  process_sleep (pick (500));
+  if (pick (2) && host != move->host)
+    world_cut_power (host, pick (10 * SECOND));
+  else if (queue_find_unit (host, volume) != NULL)
+    process_kill (queue_find_unit (host, volume));
+  command_expect_success (move);
+  expect_copy (volume, host, false);
+}
+
+void
+cancel_job_of_move (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *host = node->host;
+  struct process *move = queue_move (node);
+
+  process_sleep (pick (300));
+  command_expect_success (
+    cancel (queue_find_job (world.record, move->job->recorded_job)));
+  require (!volume->is_moving, "status: a cancelled move still runs");
+  require (command_await (move) == EXIT_REFUSED,
+           "status: a cancelled move succeeds");
+  expect_copy (volume, host, has_copy (volume, host));
+}
+
+void
+cancel_removal (struct node *node)
+{
+  struct host *host = node->host;
+  struct process *removal = command (node->peer->host, "host remove %s --yes",
+                                     host->name);
+
+  while (!queue_is_leaving (host))
+    process_sleep (1);
+  command_expect_success (cancel (queue_last_job (world.record, "removal")));
+  require (command_await (removal) == EXIT_REFUSED && is_recorded_host (host) &&
+             !queue_is_leaving (host),
+           "status: a cancelled removal goes on");
+}
+
+/* The copy has moved, but its move has failed. */
+void
+repeat_failed_removal (struct node *node)
+{
+  struct model_volume *volume = node->volume;
+  struct host *host = node->host;
+
+  host->is_unwanted = true;
+  world_write (volume);
+  volume->copies_differ = true;
+  struct process *removal = command (node->peer->host, "host remove %s --yes",
+                                     host->name);
+
+  require (command_await (removal) != EXIT_OK,
+           "status: a removal succeeds, but the copies differ");
+  volume->copies_differ = false;
+  command_expect_success (command_start (removal->host, removal->job->line));
+}
+
+/* A new machine may get its name. */
+void
+remove_host_in_maintenance (struct node *node)
+{
+  struct host *host = node->host, *other = node->peer->host;
+
+  command_expect_success (command (other, "host maintenance %s", host->name));
+  world_lose_host (host);
+  process_sleep (60 * SECOND);
+  command_expect_success (
+    command (other, "host remove %s --force --yes", host->name));
+  require (!has_key (world.record, "maintenance"),
+           "maintenance: it outlasts its host");
+}
+
+void
+cancel_rebuild (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *lost = node->host, *source = node->peer->host;
+
+  world_write (node->volume);
+  world_lose_host (lost);
+  holds_units = true;
+  process_sleep (100 * SECOND);
+  command_expect_success (cancel (queue_last_job (world.record, "rebuild")));
+  holds_units = false;
+  process_sleep (200 * SECOND);
+  require (has_copy (volume, lost), "queue: a cancelled rebuild begins");
+  struct process *health = process_start (source, program_duetctl,
+                                          WORDS ("duetctl", "health"));
+
+  process_join (health);
+  CLEANUP_FREE char *text = pipe_take (health->output);
+  char *advised = strstr (text, files_text ("duetctl move %s ", volume->name));
+
+  require (advised != NULL, "report: health hides a cancelled rebuild: %s",
+           text);
+  advised[strcspn (advised, "\n")] = '\0';
+  command_expect_success (command_start (source, advised));
+  require (!has_copy (volume, lost), "advice: %s rebuilds nothing", advised);
 }

@@ -158,7 +158,10 @@ format_command (const struct host *host, const json_t *step)
   if (text_is (step, "id", "add-host"))
     return format_text ("duetctl host add root@%s --yes",
                         admin_spare_host ()->name);
-  return format_text (starts_with (line, "duetctl move") ? "%s" : "%s --yes",
+  return format_text (starts_with (line, "duetctl move") ||
+                          starts_with (line, "duetctl jobs")
+                        ? "%s"
+                        : "%s --yes",
                       line);
 }
 

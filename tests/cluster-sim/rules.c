@@ -302,8 +302,6 @@ check_entry (struct job *job, const char *key, const json_t *before,
   if (before == NULL || json_equal (entry_hosts (before), entry_hosts (after)))
     return;
   check_hosts (volume, after);
-  if (job != NULL)
-    job->moved++;
 }
 
 /* A move, unlike a rebuild, is owned by the host that it leaves. */
@@ -461,7 +459,7 @@ has_had_effect (const struct job *job)
   if (strcmp (job->verb, "create") == 0)
     return job->added > job->removed;
   if (strcmp (job->verb, "move") == 0)
-    return job->moved > 0;
+    return job->recorded_job != 0;
   return job->removed + job->renamed > 0;
 }
 
@@ -497,6 +495,11 @@ check_volume_status (const struct job *job, int status)
   bool is_partial = strcmp (job->verb, "move") == 0 &&
     !has_said (job, "nothing was changed");
 
+  const json_t *recorded = queue_find_job (world.record, job->recorded_job);
+
+  require (status != EXIT_OK || recorded == NULL ||
+             number_at (recorded, "done") == 1,
+           "status: move %s succeeds before its job is done", job->name);
   if (status == EXIT_OK)
     require (has_had_effect (job), "status: %s %s succeeds without an effect",
              job->verb, job->name);
@@ -512,10 +515,8 @@ rules_check_status (const struct job *job, int status)
            "status: %s %s fails without a message", job->verb, job->name);
   if (job->changes_hosts)
     check_host_status (job, status);
-  else if (!is_word (job->verb, "pool") && !is_word (job->verb, "witness") &&
-           !is_word (job->verb, "rebalance") && !is_word (job->verb, "pause") &&
-           !is_word (job->verb, "resume") && !is_word (job->verb, "restart") &&
-           !is_word (job->verb, "switchover") && !is_word (job->verb, "verify"))
+  else if (is_word (job->verb, "create") || is_word (job->verb, "delete") ||
+           is_word (job->verb, "rename") || is_word (job->verb, "move"))
     check_volume_status (job, status);
 }
 

@@ -146,8 +146,8 @@ control_unit (const char *verb, const char *unit)
     disk_remove (disk, link_of (unit));
   else if (is_word (unit, "duet-finish.service"))
     start_finisher ();
-  else if (is_word (unit, "duet-rebalance.service"))
-    queue_start_unit ();
+  else if (starts_with (unit, "duet-move@"))
+    queue_start_unit (strtoull (strchr (unit, '@') + 1, NULL, 16));
   else if (parse_node_unit (unit, name))
     return control_node (verb, name);
   else if (strcmp (verb, "is-active") == 0)

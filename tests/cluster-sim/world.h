@@ -316,7 +316,8 @@ struct job {
   json_t *advice;      /* all steps that it has printed, and perhaps others */
   const char *changed; /* a file that describes the hosts, or NULL */
   /* What its transactions have done. */
-  unsigned added, removed, renamed, moved;
+  unsigned added, removed, renamed;
+  uint64_t recorded_job; /* of a move */
   struct model_volume *volume;
   bool is_agreed; /* each of its questions gets a yes */
 };

@@ -7,6 +7,7 @@
 
 #include "check-suite.h"
 #include "duetctl/cluster/cluster.h"
+#include "duetctl/migrate/migrate.h"
 
 const char duet_version[] = "test";
 
@@ -43,6 +44,13 @@ static const char *const records[] = {
   "'reason': 'newer', " NEWER "}, "
   "{'number': 2, 'key': 'k', 'from': 'b', 'to': 'c', 'bytes': 1, "
   "'reason': 'fill', 'attempts': 1, 'error': '', 'began_s': 0}]}}",
+  "{'format': 1, 'revision': 9, 'hosts': {}, 'volumes': {}, 'jobs': [{'id': 6, "
+  "'kind': 'newer', 'leaving': ['a'], 'last_number': 1, 'steps': ['s'], "
+  "'step_count': 2, 'done': 0, 'skipped': 0, 'done_bytes': 0, "
+  "'timed_bytes': 0, 'timed_ms': 0, 'paused': false, 'cancelled': false, "
+  "'failed': [], 'moves': [{'number': 1, 'key': 'k', 'from': '', 'to': '', "
+  "'bytes': 1, 'reason': '', 'gives_up': true, 'failed': true, 'runner': 'a', "
+  "'retry_s': 5, 'attempts': 1, 'error': 'e', 'began_s': 0}], " NEWER "}]}",
 };
 
 static char *
@@ -66,6 +74,29 @@ START_TEST (a_record_stays_as_it_is)
   json_auto_t *after = json_loads (stored, 0, NULL);
 
   ck_assert_msg (json_equal (before, after), "%s", stored);
+}
+END_TEST
+
+START_TEST (the_queue_and_the_removal_of_0_8_become_jobs)
+{
+  CLEANUP_FREE char *text = with_quotes (records[2]);
+  AUTO (cluster_record, record) = {};
+
+  ck_assert (schema_read (AS (cluster_record, &record), text));
+  ck_assert (old_queue_convert (&record));
+  CLEANUP_FREE char *stored = schema_dump (AS (cluster_record, &record));
+
+  ck_assert (schema_read (AS (cluster_record, &record), stored));
+  ck_assert (!old_queue_exists (&record) && !old_queue_convert (&record));
+  const struct cluster_job *plan = cluster_record_last_job (
+    &record, QUEUE_FOR_REBALANCE);
+
+  ck_assert_uint_eq (record.jobs.count, 2);
+  ck_assert (plan->id == 6 && plan->moves.count == 2 &&
+             plan->failed.count == 1);
+  ck_assert_str_eq (cluster_record_move (&record, 6, 2)->runner, "b");
+  ck_assert (cluster_record_is_leaving (&record, "b"));
+  ck_assert (!cluster_record_is_leaving (&record, "a"));
 }
 END_TEST
 
@@ -121,6 +152,7 @@ main (void)
 
   tcase_add_loop_test (tests, a_record_stays_as_it_is, 0,
                        sizeof records / sizeof records[0]);
+  tcase_add_test (tests, the_queue_and_the_removal_of_0_8_become_jobs);
   tcase_add_test (tests, pair_json_stays_as_it_is);
   tcase_add_test (tests, a_new_volume_without_a_place_is_refused);
   suite_add_tcase (suite, tests);

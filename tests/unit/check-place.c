@@ -86,27 +86,23 @@ START_TEST (a_thousand_volumes_are_planned)
 }
 END_TEST
 
-START_TEST (rebuilds_wait_and_have_an_order)
+START_TEST (a_copy_is_lost_after_its_time)
 {
   struct place_volume volumes[VOLUMES];
   struct place_view view = make_view (3, 800, volumes, VOLUMES);
-  int to;
 
   for (int i = 0; i < VOLUMES; i++)
     volumes[i] = (struct place_volume){ .hosts = { 0, 1 },
                                         .target = NO_HOST,
                                         .alone_ms = 10 };
-  volumes[2].is_in_use = true;
-  ck_assert (place_next_rebuild (&view, 0, 10, &to) == &volumes[2] && to == 2);
-  ck_assert_ptr_null (place_next_rebuild (&view, 0, 11, &to));
-  ck_assert_ptr_null (place_next_rebuild (&view, 0, 0, &to));
-  ck_assert_ptr_null (place_next_rebuild (&view, 1, 10, &to));
+  ck_assert (place_is_lost (volumes, 0, 10));
+  ck_assert (!place_is_lost (volumes, 0, 11));
+  ck_assert (!place_is_lost (volumes, 0, 0));
+  ck_assert (!place_is_lost (volumes, 1, 10));
   /* Its host has the only current copy. */
   ck_assert_ptr_eq (place_empty (&view, 0), &volumes[0]);
-  volumes[2].is_paused = true;
-  ck_assert_ptr_eq (place_next_rebuild (&view, 0, 10, &to), &volumes[0]);
-  volumes[1].is_filling = volumes[2].is_filling = true;
-  ck_assert_ptr_null (place_next_rebuild (&view, 0, 10, &to));
+  volumes[0].is_paused = true;
+  ck_assert (!place_is_lost (volumes, 0, 10));
 }
 END_TEST
 
@@ -229,7 +225,7 @@ main (void)
 
   tcase_add_test (plans, no_copy_takes_the_reserve_of_a_host);
   tcase_add_test (plans, a_thousand_volumes_are_planned);
-  tcase_add_test (plans, rebuilds_wait_and_have_an_order);
+  tcase_add_test (plans, a_copy_is_lost_after_its_time);
   tcase_add_test (plans, a_spare_gives_its_room_only_to_a_rebuild);
   tcase_add_loop_test (plans, empty_volumes_are_spread, 0, 2);
   tcase_add_test (plans, etcd_must_confirm_the_members);

@@ -26,9 +26,12 @@ add_move (int first, int second, int to, unsigned pool)
                                    .is_in_sync = true,
                                    .has_two_members = true };
   volume->bytes[first] = volume->bytes[second] = BYTES;
-  moves[queue.count++] = (struct queue_move){
-    .volume = volume, .from = first, .to = to, .reason = REBALANCE_FILL
-  };
+  moves[queue.count++] = (struct queue_move){ .kind = QUEUE_FOR_REBALANCE,
+                                              .volume = volume,
+                                              .from = first,
+                                              .to = to,
+                                              .reason = REBALANCE_FILL,
+                                              .claimant = first };
 }
 
 /* The first move takes a copy from host 0 to host 2.  Host 1 keeps its copy. */
@@ -36,7 +39,7 @@ static void
 set_up (void)
 {
   view = (struct place_view){ .host_count = HOSTS_MAX, .volumes = volumes };
-  queue = (struct queue){ .moves = moves, .has_rebuilds = true };
+  queue = (struct queue){ .moves = moves, .rebuild_after_ms = 10 };
   for (int i = 0; i < HOSTS_MAX; i++) {
     view.hosts[i].is_up = FACT_YES;
     for (int pool = 0; pool < 3; pool++)
@@ -59,7 +62,7 @@ static const struct {
   bool *fact;
   enum queue_verdict verdict;
 } obstacles[] = {
-  { &queue.is_paused, QUEUE_PAUSED },
+  { &moves[0].is_paused, QUEUE_PAUSED },
   { &view.hosts[7].is_in_maintenance, QUEUE_MAINTENANCE },
   { &view.hosts[7].is_leaving, QUEUE_REMOVAL },
   { &view.pools[2][0].is_read_only, QUEUE_POOL_DOWN },
@@ -99,9 +102,9 @@ START_TEST (rebuilds_are_first)
   volumes[1].alone_ms = 1;
   expect (0, QUEUE_REBUILD);
   /* No rebuild will come. */
-  queue.has_rebuilds = false;
+  queue.rebuild_after_ms = 0;
   expect (0, QUEUE_READY);
-  queue.has_rebuilds = true;
+  queue.rebuild_after_ms = 10;
   for (int i = 0; i < HOSTS_MAX; i++)
     view.pools[i][1].free_bytes = 0;
   expect (0, QUEUE_READY);
@@ -203,6 +206,134 @@ START_TEST (the_record_shows_how_a_move_has_ended)
 }
 END_TEST
 
+/* ------------------------------------------------------- the other jobs */
+
+/* The move takes its copy from a host that is lost, to the best one. */
+static void
+lose_copy (size_t move, enum queue_kind kind)
+{
+  struct place_volume *volume = &volumes[move];
+
+  volume->is_in_sync = volume->has_two_members = false;
+  volume->source = volume->hosts[1];
+  volume->alone_ms = 10;
+  view.hosts[volume->hosts[0]].is_up = FACT_NO;
+  moves[move].kind = kind;
+  moves[move].to = NO_HOST;
+  moves[move].chooses = moves[move].gives_up = true;
+}
+
+START_TEST (a_command_waits_only_for_what_it_needs)
+{
+  moves[0].kind = _i;
+  view.hosts[7].is_in_maintenance = view.hosts[6].is_leaving = true;
+  volumes[0].has_direct_client = volumes[0].is_wanted[0] = true;
+  expect (0, QUEUE_READY);
+  ck_assert_int_eq (moves[0].runner, 0);
+  for (int host = 1; host <= 2; host++) {
+    view.hosts[host].is_in_maintenance = true;
+    expect (0, QUEUE_MAINTENANCE);
+    ck_assert_int_eq (moves[0].awaited_host, host);
+    view.hosts[host].is_in_maintenance = false;
+  }
+  moves[0].has_failed = true;
+  expect (0, QUEUE_FAILED);
+}
+END_TEST
+
+START_TEST (only_a_copy_that_was_outdated_is_given_up)
+{
+  lose_copy (0, _i);
+  expect (0, QUEUE_READY);
+  ck_assert_int_eq (moves[0].runner, 1);
+  moves[0].gives_up = false;
+  expect (0, QUEUE_HOST_AWAY);
+  view.hosts[0].is_up = FACT_YES;
+  expect (0, QUEUE_NOT_IN_SYNC);
+  volumes[0].is_paused = true;
+  expect (0, QUEUE_VOLUME_PAUSED);
+  /* The copy that should leave has become the only current one. */
+  volumes[0].is_paused = false;
+  volumes[0].source = 0;
+  moves[0].gives_up = true;
+  expect (0, QUEUE_NOT_IN_SYNC);
+}
+END_TEST
+
+START_TEST (a_removal_runs_one_move_at_a_time)
+{
+  add_move (3, 4, 5, 1);
+  moves[0].kind = moves[1].kind = QUEUE_FOR_REMOVAL;
+  expect (1, QUEUE_TURN);
+  view.hosts[1].is_up = FACT_NO;
+  expect (1, QUEUE_READY);
+}
+END_TEST
+
+START_TEST (a_rebuild_lasts_while_the_copy_is_lost)
+{
+  lose_copy (0, QUEUE_FOR_REBUILD);
+  expect (0, QUEUE_READY);
+  ck_assert_int_eq (moves[0].runner, 1);
+  queue.rebuild_after_ms = 11;
+  expect (0, QUEUE_NOT_IN_SYNC);
+  moves[0].is_cancelled = true;
+  expect (0, QUEUE_CANCELLED);
+  volumes[0].is_paused = true;
+  expect (0, QUEUE_OBSOLETE);
+  volumes[0].is_paused = false;
+  volumes[0].alone_ms = 0;
+  expect (0, QUEUE_OBSOLETE);
+  volumes[0].hosts[0] = 2;
+  volumes[0].is_filling = true;
+  expect (0, QUEUE_FILLS);
+  volumes[0].has_two_members = true;
+  expect (0, QUEUE_DONE);
+}
+END_TEST
+
+START_TEST (a_host_takes_part_in_two_rebuilds)
+{
+  for (size_t i = 0; i < 3; i++) {
+    if (i > 0)
+      add_move (0, 1, 2, 0);
+    lose_copy (i, QUEUE_FOR_REBUILD);
+  }
+  volumes[2].is_in_use = true;
+  expect (0, QUEUE_TURN);
+  expect (2, QUEUE_READY);
+  volumes[2].is_in_use = false;
+  for (size_t i = 0; i < 2; i++) {
+    expect (i, QUEUE_READY);
+    expect (i + 1, QUEUE_TURN);
+    volumes[i].hosts[0] = 2 + (int) i;
+    volumes[i].is_filling = true;
+  }
+  expect (2, QUEUE_TURN);
+  volumes[0].is_filling = false;
+  expect (2, QUEUE_READY);
+}
+END_TEST
+
+/* The host of the move was lost while it had the claim. */
+START_TEST (no_waiting_move_holds_back_a_rebuild)
+{
+  moves[queue.count++] = (struct queue_move){ .kind = QUEUE_FOR_REBUILD,
+                                              .volume = volumes,
+                                              .to = NO_HOST,
+                                              .chooses = true,
+                                              .gives_up = true };
+  lose_copy (0, QUEUE_FOR_MOVE);
+  expect (0, QUEUE_READY);
+  expect (1, QUEUE_TURN);
+  moves[0].gives_up = false;
+  moves[0].is_claimed = true;
+  volumes[0].target = 2;
+  expect (0, QUEUE_HOST_AWAY);
+  expect (1, QUEUE_READY);
+}
+END_TEST
+
 START_TEST (hints_need_a_clear_case)
 {
   const uint64_t day_ms = UINT64_C (24) * 3600 * 1000, gib = 1 << 30;
@@ -236,6 +367,14 @@ main (void)
   tcase_add_test (verdicts, a_waiting_move_keeps_its_room);
   tcase_add_test (verdicts, a_move_waits_only_for_room_that_will_come);
   tcase_add_test (verdicts, the_record_shows_how_a_move_has_ended);
+  tcase_add_loop_test (verdicts, a_command_waits_only_for_what_it_needs,
+                       QUEUE_FOR_MOVE, QUEUE_FOR_REMOVAL + 1);
+  tcase_add_loop_test (verdicts, only_a_copy_that_was_outdated_is_given_up,
+                       QUEUE_FOR_MOVE, QUEUE_FOR_REMOVAL + 1);
+  tcase_add_test (verdicts, a_removal_runs_one_move_at_a_time);
+  tcase_add_test (verdicts, a_rebuild_lasts_while_the_copy_is_lost);
+  tcase_add_test (verdicts, a_host_takes_part_in_two_rebuilds);
+  tcase_add_test (verdicts, no_waiting_move_holds_back_a_rebuild);
   tcase_add_test (verdicts, hints_need_a_clear_case);
   suite_add_tcase (suite, verdicts);
 

@@ -2,9 +2,8 @@
 /*
  * calls.c: sends requests to the other hosts of a cluster.
  */
-#include "duetctl/host/await.h"
+#include "cluster.h"
 #include "duetctl/run/reach.h"
-#include "spares.h"
 
 const struct conf_node *
 calls_node (const struct cluster *cluster, const char *host)
@@ -115,56 +114,6 @@ calls_sync_all (struct cluster *cluster, const char *key)
     return false;
   report_publish (cluster);
   return good;
-}
-
-static bool
-has_compared (const struct node_state *node)
-{
-  return !node->is_verifying;
-}
-
-static bool
-has_waiting_spare (const struct cluster *cluster, const char *key)
-{
-  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
-
-  vector_foreach (spare, spares)
-    if (strcmp (spare->key, key) == 0 && spare->waits)
-      return true;
-  return false;
-}
-
-/* In each round, the hosts act on the reports of the previous one. */
-bool
-calls_await_spares (struct cluster *cluster, const char *key)
-{
-  enum { ROUNDS = 8 };
-  const char *name = files_text ("%s", cluster_entry (cluster, key)->name);
-  uint64_t different_blocks = 0;
-
-  for (int round = 0; round < ROUNDS; round++) {
-    if (!calls_sync_all (cluster, key))
-      return false;
-    AUTO (node_status, status) = AWAIT (.volume = name, .is_on_any_host = true,
-                                        .is_over = has_compared,
-                                        .limit_ms = AWAIT_NO_LIMIT);
-
-    different_blocks = status.verify.different_blocks;
-    if (!has_waiting_spare (cluster, key))
-      break;
-  }
-  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
-
-  vector_foreach (spare, spares) {
-    CLEANUP_FREE char *place = spares_format (spare);
-
-    if (strcmp (spare->key, key) == 0)
-      printf ("%s: the old copy %s stays, because %s.  See: duetctl list\n",
-              name, place, spare->reason);
-  }
-  return different_blocks == 0 ||
-    fail_with (false, "%s: its current copies differ.  See: duetctl list",
-               name);
 }
 
 void

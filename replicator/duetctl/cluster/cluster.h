@@ -74,6 +74,10 @@ bool cluster_read (struct cluster *cluster);
 #define cluster_open(cluster)                                  \
   (cluster_connect (cluster, conf_files_read_pair (), NULL) && \
    cluster_read (cluster))
+/* The exit status after that has failed. */
+#define cluster_open_status(cluster) \
+  ((cluster)->etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED)
+
 /* Does the member of etcd at URLS send the record?  URLS may be NULL.  Prints
  * no error.
  */
@@ -230,10 +234,6 @@ bool calls_ask (const struct volume_conf *pair, const struct conf_node *node,
  * the volume: it has a copy, or runs the command.
  */
 bool calls_sync_all (struct cluster *cluster, const char *key);
-/* Waits until the current copies of KEY are compared, and its superseded copies
- * are deleted.  Names those that stay.  Returns false if the copies differ.
- */
-bool calls_await_spares (struct cluster *cluster, const char *key);
 /* If etcd does not answer: takes the names from the newest record that a host
  * has stored.  If no other host answers either, the names expire.
  */
@@ -344,12 +344,15 @@ int sync_finish (const char *name);
 
 /* ---------------------------------------------------------------- replace.c */
 
+struct queue_claim;
+
 /* The copy of the volume KEY on one host is replaced by one on another. */
 struct replacement {
   char key[ID_TEXT];
-  int from, to;    /* "to" may be NO_HOST until replace_begin */
-  uint64_t serial; /* set by replace_begin */
-  uint64_t paused; /* see place_may_commit */
+  int from, to;                    /* "to" may be NO_HOST until replace_begin */
+  uint64_t serial;                 /* set by replace_begin */
+  uint64_t paused;                 /* see place_may_commit */
+  const struct queue_claim *claim; /* for replace_begin */
 };
 
 /* Reserves the room, and notes the change in the record. */
@@ -360,32 +363,20 @@ bool replace_begin (struct cluster *cluster, struct replacement *change);
 bool replace_commit (struct cluster *cluster, struct replacement *change);
 /* Both steps for a copy that starts empty. */
 bool replace_rebuild (struct cluster *cluster, struct replacement *change);
-/* Begins the rebuilds that are due on this host, or adds to FINDINGS why not.
+/* The same for the lost copy of CLAIM, on the best host.  Does not wait for the
+ * resync.
  */
-void replace_lost_copies (struct cluster *cluster, struct findings *findings);
+bool replace_lost_copy (struct cluster *cluster,
+                        const struct queue_claim *claim);
+
+/* Queues the rebuilds that are due on this host, or adds to FINDINGS why not.
+ */
+void replace_queue_rebuilds (struct cluster *cluster,
+                             struct findings *findings);
 
 /* ------------------------------------------------------- move.c, transfer.c */
 
 #define MOVE_SNAPSHOT "move.round-"
-
-/* Moves or rebuilds a copy, and waits for two current ones.  FROM and TO are
- * names of hosts, or NULL for the default.
- */
-bool move_copy (struct cluster *cluster, const char *name, const char *from,
-                const char *to);
-
-/* A queued move goes on only while IS_WANTED is true for the newest record. */
-struct move_guard {
-  bool (*is_wanted) (const struct cluster_record *record, const void *argument);
-  const void *argument;
-};
-
-/* Like move_copy, for the queue.  Nobody reads its warnings, so it fails if it
- * would give up an outdated copy, or disconnect a client without a proxy.
- */
-bool move_copy_guarded (struct cluster *cluster, const char *name,
-                        const char *from, const char *to,
-                        const struct move_guard *guard);
 
 /* For the timer: has the snapshots of a move deleted that a restore has brought
  * back.  May lose cluster->record, like cluster_update.

@@ -15,6 +15,7 @@
 #include "duetctl/apply/apply.h"
 #include "etcd-move.h"
 #include "members.h"
+#include "queue.h"
 
 enum {
   MEMBER_MS = 20000, /* how long to wait for the members of a new etcd */
@@ -116,6 +117,18 @@ list_hosts (const struct apply *apply, struct cluster_hosts *hosts)
   cluster_hosts_clear (hosts);
   for (size_t i = 0; i < record->host_count; i++)
     cluster_record_add_host (hosts, record->hosts[i].id, record->hosts[i].name);
+}
+
+/* A maintenance ends with its host, because a new one may get the name. */
+static void
+replace_hosts (const struct apply *apply, struct cluster_record *record)
+{
+  list_hosts (apply, &record->hosts);
+  queue_edit_end_removals (record);
+  vector_foreach (host, record->hosts)
+    if (names_is_host (host->name, record->maintenance.host))
+      return;
+  maintenance_clear (&record->maintenance);
 }
 
 /* Adds a volume of the pair to RECORD, from its VOLUME in the survey. */
@@ -308,7 +321,7 @@ keep_hosts (const struct apply *apply, struct cluster_record *record,
 
   cluster_record_set (&before, record);
   record->revision += REVISION_STEP;
-  list_hosts (apply, &record->hosts);
+  replace_hosts (apply, record);
   vector_foreach (old, before.volumes) {
     struct cluster_entry *entry = vector_find (record->volumes, key, old->key);
     const char *removed = "";
@@ -443,7 +456,7 @@ move_to_new_etcd (struct apply *apply, struct cluster_record *record,
   if (instance_install_on_hosts (apply, &instance) &&
       instance_use (apply, &instance) &&
       (record->exists || close_record (apply, record, gives_up, &is_intact))) {
-    list_hosts (apply, &record->hosts);
+    replace_hosts (apply, record);
     etcd_move_begin (record, has_previous ? previous.id : NULL, instance.id,
                      is_intact);
     if (cluster_connect (
@@ -494,7 +507,7 @@ prepare_successors (const struct apply *apply, const struct cluster *cluster)
 static bool
 set_hosts (struct cluster *cluster, void *apply)
 {
-  list_hosts (apply, &cluster->record.hosts);
+  replace_hosts (apply, &cluster->record);
   return true;
 }
 

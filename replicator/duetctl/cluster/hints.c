@@ -114,8 +114,8 @@ hints_list (const struct cluster *cluster)
   struct strings hints = {};
   unsigned empty;
 
-  if (queue_is_active (&own.record) || !rebalance_has_all_hosts (view) ||
-      !find_candidates (&own, &empty))
+  if (cluster_record_has_moves (&own.record) ||
+      !rebalance_has_all_hosts (view) || !find_candidates (&own, &empty))
     return hints;
   struct rebalance_plan plan = rebalance_plan (view);
 

@@ -63,7 +63,8 @@ host_change_view (const struct cluster *cluster)
   };
 
   vector_foreach (host, cluster->record.hosts) {
-    view.has_leaving_host |= host->is_leaving;
+    view.has_leaving_host |= cluster_record_is_leaving (&cluster->record,
+                                                        host->id);
     view.others_have_parts |= strcmp (host->id, cluster->me) != 0 &&
       etcd_move_part (&move, host->id) != PHASE_PART_NONE;
   }

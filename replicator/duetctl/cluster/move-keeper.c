@@ -53,22 +53,25 @@ reads_all (const struct cluster *cluster, const char *key,
 }
 
 bool
-move_keeper_repair (const struct cluster *cluster, const char *key,
+move_keeper_repair (const struct cluster *cluster,
+                    const struct queue_claim *claim,
                     const struct conf_node *keeper, const char *own_control,
                     const char *keeper_control,
                     bool (*may_continue) (void *opaque), void *opaque)
 {
-  CLEANUP_FREE char *name = format_text ("%s",
-                                         cluster_entry (cluster, key)->name);
+  const char *name = claim->name;
 
-  printf ("%s: reading the copy that stays on %s\n", name, keeper->name);
-  if (reads_all (cluster, key, keeper, may_continue, opaque))
+  queue_claim_report (claim, "%s: reading the copy that stays on %s", name,
+                      keeper->name);
+  if (reads_all (cluster, claim->key, keeper, may_continue, opaque))
     return true;
   if (!may_continue (opaque))
     return false;
-  printf ("%s: %s has not read all its data, so the copies are compared and "
-          "repaired\n",
-          name, keeper->name);
+  queue_claim_report (
+    claim,
+    "%s: %s has not read all its data, so the copies are compared and "
+    "repaired",
+    name, keeper->name);
   if (compare_copies (name, own_control, keeper_control).is_complete)
     return true;
   return fail_advising (

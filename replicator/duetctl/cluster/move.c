@@ -15,6 +15,7 @@
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/host.h"
 #include "duetctl/host/await.h"
+#include "spares.h"
 
 enum {
   ATTEMPTS = 3,
@@ -31,7 +32,7 @@ struct move {
   const char *name;
   const struct conf_node *keeper; /* has the other copy */
   bool uses_other;                /* the keeper is the source */
-  const struct move_guard *guard; /* NULL: the user runs the move */
+  struct queue_claim *claim;
   bool has_read_keeper, has_warned, is_withdrawn;
   /* The present attempt. */
   char *control, *other_control;
@@ -49,9 +50,8 @@ struct move {
 static bool
 check_wanted (struct move *move, const struct cluster_record *record)
 {
-  if (move->guard != NULL && !move->is_withdrawn &&
-      !move->guard->is_wanted (record, move->guard->argument)) {
-    complain ("%s: its move has left the queue.", move->name);
+  if (!move->is_withdrawn && !queue_claim_holds (record, move->claim)) {
+    complain ("%s: its move was cancelled.", move->name);
     move->is_withdrawn = true;
   }
   return !move->is_withdrawn;
@@ -62,9 +62,7 @@ static bool
 is_still_wanted (void *opaque)
 {
   struct move *move = opaque;
-  AUTO (cluster_record, record) = move->guard != NULL
-    ? cluster_record_load ()
-    : (struct cluster_record){};
+  AUTO (cluster_record, record) = cluster_record_load ();
 
   return check_wanted (move, &record);
 }
@@ -78,14 +76,16 @@ check_direct_clients (struct move *move, const struct node_state *node,
 {
   if (move->has_warned || node->direct_connections == 0)
     return true;
-  if (move->guard != NULL)
+  if (move->claim->kind == QUEUE_FOR_REBALANCE)
     return fail_with (false,
                       "%s: the move would disconnect a client without a proxy "
                       "from %s.",
                       move->name, host);
-  printf ("%s: WARNING: the node on %s has a client without a proxy.  The end "
-          "of the move disconnects such a client\n",
-          move->name, host);
+  queue_claim_report (
+    move->claim,
+    "%s: WARNING: the node on %s has a client without a proxy.  The end "
+    "of the move disconnects such a client",
+    move->name, host);
   move->has_warned = true;
   return true;
 }
@@ -101,19 +101,6 @@ check_both_nodes (struct move *move)
                           cluster_host_name (move->cluster, move->cluster->me));
 }
 
-/* The move was meant for two current copies, but VOLUME has only one now. */
-static bool
-check_second_copy (const struct move *move, const struct place_volume *volume)
-{
-  if (volume->is_paused)
-    return fail_with (false,
-                      "%s was paused meanwhile, so its copy stays.  To go on, "
-                      "first run: duetctl resume %s",
-                      move->name, move->name);
-  return move->guard == NULL ||
-    fail_with (false, "%s is no longer in sync.", move->name);
-}
-
 /* This host has the only current copy, and the other one is given up.  If that
  * is paused, the user may want to keep its older data.
  */
@@ -123,9 +110,11 @@ warn_of_rebuild (struct move *move)
   AUTO (node_status, status) = volume_ask_status (move->name, NULL);
 
   if (status.state.is_paused)
-    printf ("%s: WARNING: it is paused.  The move gives up the older data on "
-            "%s, and ends the pause\n",
-            move->name, view_name (move->cluster, move->change.from));
+    queue_claim_report (
+      move->claim,
+      "%s: WARNING: it is paused.  The move gives up the older data on "
+      "%s, and ends the pause",
+      move->name, view_name (move->cluster, move->change.from));
   return check_direct_clients (move, &status.state, move->keeper->name);
 }
 
@@ -395,9 +384,9 @@ send_copy (struct move *move)
 
   if (!check_source (move) || !replace_begin (move->cluster, &move->change))
     return false;
-  printf ("%s: sending its copy from %s to %s\n", move->name,
-          view_name (move->cluster, move->change.from),
-          view_name (move->cluster, move->change.to));
+  queue_claim_report (move->claim, "%s: sending its copy from %s to %s",
+                      move->name, view_name (move->cluster, move->change.from),
+                      view_name (move->cluster, move->change.to));
   move->transfer = transfer_open (move->cluster, &move->change);
   done = send_files (move) && commit (move);
   if (transfer_is_unreadable (move->transfer))
@@ -438,10 +427,11 @@ rebuild_from_keeper (struct move *move)
 {
   if (!check_keeper (move) || !replace_begin (move->cluster, &move->change))
     return false;
-  printf ("%s: %s sends its copy to %s, and has the only current one until "
-          "that is complete\n",
-          move->name, move->keeper->name,
-          view_name (move->cluster, move->change.to));
+  queue_claim_report (
+    move->claim,
+    "%s: %s sends its copy to %s, and has the only current one until "
+    "that is complete",
+    move->name, move->keeper->name, view_name (move->cluster, move->change.to));
   return stop_node (move, NULL) && commit (move);
 }
 
@@ -468,20 +458,9 @@ read_keeper_once (struct move *move)
 {
   if (!move->has_read_keeper)
     move->has_read_keeper = move_keeper_repair (
-      move->cluster, move->change.key, move->keeper, move->control,
+      move->cluster, move->claim, move->keeper, move->control,
       move->other_control, is_still_wanted, move);
   return move->has_read_keeper;
-}
-
-static bool
-check_releases (const struct move *move)
-{
-  const struct cluster *cluster = move->cluster;
-  const char *via = volume_via (cluster->pair);
-
-  return request_check_release (
-           via, calls_node (cluster, view_host (cluster, move->change.to))) &&
-    request_check_release (via, move->keeper);
 }
 
 /* Without the lock, the last step cancels a move that has failed. */
@@ -498,8 +477,8 @@ move_from_here (struct move *move)
   move->snapshot[0] = '\0';
   move->epoch = 0;
   move->control = find_node (move->name, (char[CONF_VOLUME]){ "" });
-  done = move->control != NULL && check_releases (move) &&
-    reach_keeper (move) && check_both_nodes (move) && read_keeper_once (move) &&
+  done = move->control != NULL && reach_keeper (move) &&
+    check_both_nodes (move) && read_keeper_once (move) &&
     (move->uses_other ? rebuild_from_keeper (move) : send_copy (move));
   if (!done) {
     delete_snapshots (move, move->control);
@@ -525,10 +504,13 @@ prepare_next (struct move *move, int attempt)
     return fail_with (false, "%s: %s.", move->name, move->why);
   move->uses_other = verdict == MOVE_USE_OTHER;
   if (move->uses_other)
-    printf ("%s: the copy on %s cannot be the source, because %s\n", move->name,
-            cluster_host_name (move->cluster, move->cluster->me), move->why);
+    queue_claim_report (
+      move->claim, "%s: the copy on %s cannot be the source, because %s",
+      move->name, cluster_host_name (move->cluster, move->cluster->me),
+      move->why);
   else
-    printf ("%s: the move begins again, because %s\n", move->name, move->why);
+    queue_claim_report (move->claim, "%s: the move begins again, because %s",
+                        move->name, move->why);
   AUTO (node_status, last) = AWAIT (.volume = move->name,
                                     .is_over = await_in_sync,
                                     .limit_ms = SWITCH_MS,
@@ -537,7 +519,7 @@ prepare_next (struct move *move, int attempt)
   return true;
 }
 
-/* -------------------------------------------------------------- on any host */
+/* ------------------------------------------------------------- the new copy */
 
 /* A keeper whose pool is full may never get the snapshots that it lacks. */
 static bool
@@ -555,20 +537,16 @@ static bool
 await_new_copy (struct move *move)
 {
   uint64_t until_ms = clock_ms () + CONNECT_MS;
-  struct progress progress = { .since_ms = 0 };
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (move->name);
   CLEANUP_FREE char *control = find_node_on (move->name, conf, move->keeper);
 
   while (control != NULL && clock_ms () < until_ms) {
     AUTO (node_status, status) = ask_status_quietly (control);
 
-    if (has_sent_all (control, &status.state)) {
-      terminal_clear_line ();
+    if (has_sent_all (control, &status.state))
       return true;
-    }
     if (status.state.is_connected && !status.state.lacks_etcd)
       until_ms = clock_ms () + CONNECT_MS;
-    progress_show_waiting (&progress, &status);
     run_sleep_ms (POLL_MS);
   }
   return fail_with (false,
@@ -577,138 +555,160 @@ await_new_copy (struct move *move)
                     move->name, move->name);
 }
 
-/* By default, the copy that is outdated or does not serve comes to this host.
+static bool
+has_compared (const struct node_state *node)
+{
+  return !node->is_verifying;
+}
+
+static bool
+has_waiting_spare (const struct cluster *cluster, const char *key)
+{
+  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
+
+  vector_foreach (spare, spares)
+    if (strcmp (spare->key, key) == 0 && spare->waits)
+      return true;
+  return false;
+}
+
+/* Waits until the current copies are compared, and the superseded ones are
+ * deleted.  Reports those that stay.  In each round, the hosts act on the
+ * reports of the previous one.
  */
 static bool
-choose_hosts (struct move *move, const struct place_volume *volume,
-              const char *from, const char *to)
+await_spares (const struct move *move)
 {
-  const struct cluster *cluster = move->cluster;
-  struct replacement *change = &move->change;
-  const struct reported_copy *second = view_copy (
-    cluster, change->key, view_host (cluster, volume->hosts[1]));
+  enum { ROUNDS = 8 };
+  struct cluster *cluster = move->cluster;
+  const char *key = move->change.key;
+  const char *name = files_text ("%s", cluster_entry (cluster, key)->name);
+  uint64_t different_blocks = 0;
 
-  change->from = from != NULL
-    ? view_find_host (cluster, from)
-    : volume->hosts[!reported_state (second).is_in_charge];
-  change->to = to != NULL ? view_find_host (cluster, to)
-    : from == NULL        ? view_index (cluster, cluster->me)
-                          : NO_HOST;
-  if ((from != NULL && change->from == NO_HOST) ||
-      (to != NULL && change->to == NO_HOST))
-    return false;
-  if (!place_has_copy (volume, change->from))
-    return fail_with (false, "%s has no copy on %s: duetctl list.", move->name,
-                      from);
-  if (!view_check_move (cluster, volume, change->from))
-    return false;
-  move->keeper = calls_node (
-    cluster, view_host (cluster, place_peer (volume, change->from)));
-  change->to = view_choose (cluster, volume, change->to);
-  if (change->to == NO_HOST || !calls_check_host (cluster, change->to))
-    return false;
-  return calls_check_host (cluster, place_peer (volume, change->from));
+  for (int round = 0; round < ROUNDS; round++) {
+    if (!calls_sync_all (cluster, key))
+      return false;
+    AUTO (node_status, status) = AWAIT (.volume = name, .is_on_any_host = true,
+                                        .is_over = has_compared,
+                                        .limit_ms = AWAIT_NO_LIMIT);
+
+    different_blocks = status.verify.different_blocks;
+    if (!has_waiting_spare (cluster, key))
+      break;
+  }
+  AUTO (reported_spares, spares) = spares_of_cluster (cluster);
+
+  vector_foreach (spare, spares) {
+    CLEANUP_FREE char *place = spares_format (spare);
+
+    if (strcmp (spare->key, key) == 0)
+      queue_claim_report (
+        move->claim,
+        "%s: the old copy %s stays, because %s.  See: duetctl list", name,
+        place, spare->reason);
+  }
+  return different_blocks == 0 ||
+    fail_with (false, "%s: its current copies differ.  See: duetctl list",
+               name);
 }
 
+/* A rebuild may have replaced the new copy meanwhile. */
 static bool
-forward (const struct move *move, int host)
+check_result (const struct move *move)
 {
-  const struct cluster *cluster = move->cluster;
-  const char *from = files_text ("--from=%s",
-                                 view_name (cluster, move->change.from));
-  const char *to = files_text ("--to=%s", view_name (cluster, move->change.to));
+  const struct queue_claim *claim = move->claim;
 
-  if (!calls_check_host (cluster, host))
-    return false;
-  return remote_forward (volume_via (cluster->pair),
-                         calls_node (cluster, view_host (cluster, host)),
-                         WORDS ("move", move->name, to,
-                                move->change.from != NO_HOST ? from : NULL)) ==
-    EXIT_OK;
+  return entry_has_host (cluster_entry (move->cluster, claim->key),
+                         claim->to) ||
+    fail_with (false, "%s: its copy has left %s again.  See: duetctl list",
+               move->name, cluster_host_name (move->cluster, claim->to));
 }
 
-static bool
-fail_incomplete (const struct move *move)
+/* ----------------------------------------------------------- the whole move */
+
+bool
+move_check_hosts (const struct cluster *cluster,
+                  const struct place_volume *volume, int from, int *to)
 {
-  return fail_advising (false, ADVISE ({ ADVICE_REPEAT, "" }),
-                        "%s: the move is not complete.  Check duetctl list.",
-                        move->name);
+  if (!place_has_copy (volume, from))
+    return fail_with (false, "%s has no copy on %s: duetctl list.",
+                      cluster_entry (cluster, volume->key)->name,
+                      view_name (cluster, from));
+  if (!view_check_move (cluster, volume, from))
+    return false;
+  *to = view_choose (cluster, volume, *to);
+  return *to != NO_HOST && calls_check_host (cluster, *to) &&
+    calls_check_host (cluster, place_peer (volume, from));
+}
+
+/* The queue has judged the move by reports that can be some seconds old. */
+static bool
+check_runner (const struct move *move, const struct place_volume *volume)
+{
+  const struct cluster *cluster = move->cluster;
+
+  move->claim->must_wait = !place_has_copy (volume, move->change.from) ||
+    (!volume->has_two_members && !move->claim->gives_up) ||
+    place_runner (volume, move->change.from) !=
+      view_index (cluster, cluster->me);
+  return !move->claim->must_wait ||
+    fail_with (false, "%s: its copies have changed meanwhile.", move->name);
 }
 
 /* Returns the volume as the hosts report it now, if it can move. */
 static const struct place_volume *
-plan (struct move *move, const char *from, const char *to)
+plan (struct move *move)
 {
-  const struct place_volume *volume = calls_sync_all (move->cluster,
-                                                      move->change.key)
-    ? view_volume (move->cluster, move->change.key)
-    : NULL;
+  struct cluster *cluster = move->cluster;
+  struct replacement *change = &move->change;
 
-  if (volume == NULL || !choose_hosts (move, volume, from, to))
-    return fail_with (NULL, "%s: nothing was changed.", move->name);
+  if (!calls_sync_all (cluster, change->key) ||
+      !check_wanted (move, &cluster->record))
+    return NULL;
+  const struct place_volume *volume = view_volume (cluster, change->key);
+
+  if (volume == NULL ||
+      strcmp (cluster_entry (cluster, change->key)->name, move->name) != 0) {
+    move->claim->must_wait = true;
+    return fail_with (NULL, "%s was deleted or renamed meanwhile.", move->name);
+  }
+  change->from = view_index (cluster, move->claim->from);
+  change->to = view_index (cluster, move->claim->to);
+  if (!check_runner (move, volume) ||
+      !move_check_hosts (cluster, volume, change->from, &change->to))
+    return NULL;
+  snprintf (move->claim->to, ID_TEXT, "%s", view_host (cluster, change->to));
+  move->keeper = calls_node (
+    cluster, view_host (cluster, place_peer (volume, change->from)));
   return volume;
 }
 
-/* A rebuild may have replaced the new copy while the command has waited. */
-static bool
-check_result (const struct move *move, const char *to)
-{
-  const struct place_volume *volume = view_volume (move->cluster,
-                                                   move->change.key);
-  int host = view_find_host (move->cluster, to);
-
-  return (volume != NULL && host != NO_HOST && place_has_copy (volume, host)) ||
-    fail_with (false, "%s: its copy has left %s again.  See: duetctl list",
-               move->name, to);
-}
-
 bool
-move_copy_guarded (struct cluster *cluster, const char *name, const char *from,
-                   const char *to, const struct move_guard *guard)
+move_copy (struct cluster *cluster, struct queue_claim *claim)
 {
-  struct move move = { .cluster = cluster, .name = name, .guard = guard };
-  const char *key = move.change.key;
-  char chosen_from[CONF_HOST], chosen_to[CONF_HOST];
+  struct move move = { .cluster = cluster,
+                       .change.claim = claim,
+                       .name = claim->name,
+                       .claim = claim };
 
-  if (!view_find_volume (cluster, name, move.change.key))
-    return fail_with (
-      false, "%s: the cluster has no such volume: duetctl list.", name);
+  strcpy (move.change.key, claim->key);
   for (int attempt = 1;; attempt++) {
-    const struct place_volume *volume = plan (&move, from, to);
+    const struct place_volume *volume = plan (&move);
 
     if (volume == NULL)
       return false;
-    bool has_two = volume->has_two_members;
-    int driver = has_two ? move.change.from : volume->source;
-
-    if (!has_two && (guard != NULL || attempt > 1) &&
-        !check_second_copy (&move, volume))
-      return false;
-    if (driver != view_index (cluster, cluster->me))
-      return forward (&move, driver);
-    snprintf (chosen_from, CONF_HOST, "%s",
-              view_name (cluster, move.change.from));
-    snprintf (chosen_to, CONF_HOST, "%s", view_name (cluster, move.change.to));
-    from = chosen_from;
-    to = chosen_to;
-    if (has_two
+    if (volume->has_two_members
           ? move_from_here (&move)
           : warn_of_rebuild (&move) && replace_rebuild (cluster, &move.change))
       break;
     if (!prepare_next (&move, attempt))
-      return fail_incomplete (&move);
+      return fail_advising (false, ADVISE ({ ADVICE_REPEAT, "" }),
+                            "The move is not complete.  Check duetctl list.");
   }
-  if (!await_new_copy (&move) || !calls_await_spares (cluster, key) ||
-      !check_result (&move, to))
+  if (!await_new_copy (&move) || !await_spares (&move) || !check_result (&move))
     return false;
-  printf ("%s: its copies on %s and %s are in sync.\n", name, move.keeper->name,
-          to);
+  queue_claim_report (claim, "%s: its copies on %s and %s are in sync.",
+                      move.name, move.keeper->name,
+                      cluster_host_name (cluster, claim->to));
   return true;
-}
-
-bool
-move_copy (struct cluster *cluster, const char *name, const char *from,
-           const char *to)
-{
-  return move_copy_guarded (cluster, name, from, to, NULL);
 }

@@ -1,11 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * move.h: what move.c needs of other files, beyond cluster.h.
+ * move.h: moves one copy to another host.
  */
 #ifndef DUET_DUETCTL_MOVE_H
 #define DUET_DUETCTL_MOVE_H
 
-#include "cluster.h"
+#include "queue.h"
+
+/* ------------------------------------------------------------------- move.c */
+
+/* May the copy of VOLUME go from FROM to *TO?  If *TO is NO_HOST, chooses it.
+ */
+bool move_check_hosts (const struct cluster *cluster,
+                       const struct place_volume *volume, int from, int *to);
+
+/* Moves or rebuilds the copy of CLAIM, and waits for two current ones. */
+bool move_copy (struct cluster *cluster, struct queue_claim *claim);
 
 /* ------------------------------------------------------------- move-check.c */
 
@@ -42,10 +52,11 @@ bool move_check_keeper_is_damaged (const struct move_state *state);
 
 /* ------------------------------------------------------------ move-keeper.c */
 
-/* Makes sure that KEEPER can read its copy of the volume KEY.  The nodes have
- * these control sockets.  The reading stops if MAY_CONTINUE returns false.
+/* Makes sure that KEEPER can read its copy.  The nodes have these control
+ * sockets.  The reading stops if MAY_CONTINUE returns false.
  */
-bool move_keeper_repair (const struct cluster *cluster, const char *key,
+bool move_keeper_repair (const struct cluster *cluster,
+                         const struct queue_claim *claim,
                          const struct conf_node *keeper,
                          const char *own_control, const char *keeper_control,
                          bool (*may_continue) (void *opaque), void *opaque);

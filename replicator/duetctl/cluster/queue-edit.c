@@ -1,246 +1,333 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * queue-edit.c: the transactions that change the queue.
+ * queue-edit.c: the transactions that add, change and end jobs.
  */
 #include "duetctl/history/history.h"
 #include "queue.h"
 
-/* ------------------------------------------------------------- the commands */
+enum { ENDED_JOBS = 8 }; /* so many stay, for their commands and "jobs" */
 
-static bool
-store_plan (struct cluster *cluster, void *moves)
+/* ----------------------------------------------------------------- new jobs */
+
+struct queued_move
+queue_edit_new_move (const struct cluster *cluster,
+                     const struct place_volume *volume, int from, int to)
 {
-  if (queue_is_active (&cluster->record))
-    return fail_with (
-      false, "another plan was faster.  See: duetctl rebalance status");
-  cluster_queue_set (
-    &cluster->record.queue,
-    &(struct cluster_queue){ .exists = true,
-                             .id = cluster->record.revision,
-                             .moves = *(struct queued_moves *) moves });
-  return true;
+  struct queued_move move = { .bytes = place_size (volume),
+                              .gives_up = !volume->has_two_members };
+
+  snprintf (move.key, ID_TEXT, "%s", volume->key);
+  snprintf (move.from, ID_TEXT, "%s", view_host (cluster, from));
+  snprintf (move.to, ID_TEXT, "%s", view_host (cluster, to));
+  return move;
 }
 
-bool
-queue_edit_begin (struct cluster *cluster, struct queued_moves moves)
+struct addition {
+  enum queue_kind kind;
+  struct queued_moves moves;
+  struct strings leaving;
+  uint64_t id;
+};
+
+static struct queued_move *
+find_move (const struct cluster_job *job, const struct queued_move *move)
 {
-  if (!cluster_update (cluster, store_plan, &moves))
-    return false;
-  history_note (KIND_MOVE, NULL, "rebalance: a plan with %zu move%s is queued",
-                moves.count, moves.count == 1 ? "" : "s");
-  return true;
+  vector_foreach (one, job->moves)
+    if (strcmp (one->key, move->key) == 0 &&
+        strcmp (one->from, move->from) == 0 && strcmp (one->to, move->to) == 0)
+      return one;
+  return NULL;
 }
 
-static bool
-check_active (const struct cluster *cluster)
+static struct cluster_job *
+find_same_job (const struct cluster_record *record,
+               const struct addition *addition)
 {
-  return queue_is_active (&cluster->record) ||
-    fail_with (false, "the queue has no moves.  See: duetctl rebalance status");
+  vector_foreach (job, record->jobs)
+    if (job_is_open (job) && !job->is_cancelled &&
+        cluster_record_kind (job) == addition->kind &&
+        (addition->kind != QUEUE_FOR_MOVE ||
+         find_move (job, addition->moves.at) != NULL))
+      return job;
+  return NULL;
 }
 
-static bool
-store_pause (struct cluster *cluster, void *pauses)
-{
-  cluster->record.queue.is_paused = *(bool *) pauses;
-  return check_active (cluster);
-}
-
-bool
-queue_edit_pause (struct cluster *cluster, bool pauses)
-{
-  return cluster_update (cluster, store_pause, &pauses);
-}
-
-static bool
-store_cancellation (struct cluster *cluster, void *moves)
-{
-  struct cluster_queue *queue = &cluster->record.queue;
-
-  if (!check_active (cluster))
-    return false;
-  queue->is_cancelled = true;
-  queue->skipped += queue->moves.count;
-  queued_moves_set (moves, &queue->moves);
-  queued_moves_clear (&queue->moves);
-  return true;
-}
-
-bool
-queue_edit_cancel (struct cluster *cluster, struct queued_moves *moves)
-{
-  return cluster_update (cluster, store_cancellation, moves);
-}
-
-/* ----------------------------------------------------------- ends of moves */
-
-/* Counts the move that has ended.  Adds the name of its volume and a text to
- * EVENTS.
+/* Of the other kinds, only the newest job stays.  So rebuilds that fail again
+ * and again cannot displace the result of a command.
  */
 static void
-count_move (struct cluster *cluster, struct strings *events,
-            const struct queue_move *move, const struct queued_move *stored)
+forget_old_jobs (struct cluster_jobs *jobs, enum queue_kind added)
 {
-  struct cluster_queue *queue = &cluster->record.queue;
-  CLEANUP_FREE char *why = queue_view_explain (cluster, move, stored);
+  size_t ended = 0;
+
+  for (size_t i = jobs->count; i-- > 0;) {
+    struct cluster_job *job = &jobs->at[i];
+
+    if (job_is_open (job) || cluster_record_kind (job) != added ||
+        (added == QUEUE_FOR_MOVE && ++ended < ENDED_JOBS))
+      continue;
+    cluster_job_clear (job);
+    vector_remove (jobs, i);
+  }
+}
+
+static struct cluster_job *
+add_job (struct cluster_record *record, enum queue_kind kind)
+{
+  forget_old_jobs (&record->jobs, kind);
+  vector_add (&record->jobs,
+              (struct cluster_job){
+                .exists = true,
+                .id = record->revision,
+                .kind = lists_copy_text (cluster_record_kind_word (kind)) });
+  return &record->jobs.at[record->jobs.count - 1];
+}
+
+static void
+forget_failure (struct cluster_job *job, const char *name)
+{
+  struct failed_move *failed = vector_find (job->failed, volume, name);
+
+  if (failed == NULL)
+    return;
+  failed_move_clear (failed);
+  vector_remove (&job->failed, (size_t) (failed - job->failed.at));
+}
+
+static void
+add_move (const struct cluster *cluster, struct cluster_job *job,
+          const struct queued_move *move)
+{
+  struct queued_move *stored = find_move (job, move);
+
+  forget_failure (job, cluster_entry (cluster, move->key)->name);
+  if (stored == NULL) {
+    vector_add (&job->moves, (struct queued_move){});
+    stored = &job->moves.at[job->moves.count - 1];
+    queued_move_set (stored, move);
+    stored->number = ++job->last_number;
+  }
+  stored->gives_up = move->gives_up;
+}
+
+static bool
+store_job (struct cluster *cluster, void *argument)
+{
+  struct addition *addition = argument;
+  struct cluster_job *job = find_same_job (&cluster->record, addition);
+
+  if (job != NULL && addition->kind == QUEUE_FOR_REBALANCE)
+    return fail_with (
+      false, "another plan was faster.  See: duetctl rebalance status");
+  if (job == NULL)
+    job = add_job (&cluster->record, addition->kind);
+  /* A repeated removal has a move for each copy that is left. */
+  if (addition->kind == QUEUE_FOR_REMOVAL)
+    failed_moves_clear (&job->failed);
+  vector_foreach (move, addition->moves)
+    add_move (cluster, job, move);
+  vector_foreach (host, addition->leaving)
+    if (!lists_has_text (job->leaving, *host))
+      lists_add_text (&job->leaving, "%s", *host);
+  addition->id = job->id;
+  return true;
+}
+
+uint64_t
+queue_edit_add (struct cluster *cluster, enum queue_kind kind,
+                struct queued_moves moves, struct strings leaving)
+{
+  struct addition addition = { kind, moves, leaving, 0 };
+
+  return cluster_update (cluster, store_job, &addition) ? addition.id : 0;
+}
+
+/* ------------------------------------------------- pauses and cancellations */
+
+struct job_change {
+  uint64_t id;
+  bool pauses;
+  struct queued_moves *moves;
+};
+
+static struct cluster_job *
+find_open_job (const struct cluster *cluster, uint64_t id)
+{
+  struct cluster_job *job = cluster_record_job (&cluster->record, id);
+
+  if (job != NULL && job_is_open (job))
+    return job;
+  return fail_with (NULL, "job %" PRIu64 " %s.  See: duetctl jobs", id,
+                    job != NULL ? "has ended" : "does not exist");
+}
+
+static bool
+store_pause (struct cluster *cluster, void *argument)
+{
+  const struct job_change *change = argument;
+  struct cluster_job *job = find_open_job (cluster, change->id);
+
+  if (job != NULL)
+    job->is_paused = change->pauses;
+  return job != NULL;
+}
+
+bool
+queue_edit_pause (struct cluster *cluster, uint64_t id, bool pauses)
+{
+  return cluster_update (cluster, store_pause,
+                         &(struct job_change){ id, .pauses = pauses });
+}
+
+/* The moves of a rebuild stay until their volumes have two copies. */
+static void
+cancel_job (struct cluster_job *job)
+{
+  job->is_cancelled = true;
+  strings_clear (&job->leaving);
+  if (cluster_record_kind (job) == QUEUE_FOR_REBUILD)
+    return;
+  job->skipped += job->moves.count;
+  queued_moves_clear (&job->moves);
+}
+
+static bool
+store_cancellation (struct cluster *cluster, void *argument)
+{
+  const struct job_change *change = argument;
+  struct cluster_job *job = find_open_job (cluster, change->id);
+
+  if (job == NULL)
+    return false;
+  queued_moves_set (change->moves, &job->moves);
+  cancel_job (job);
+  return true;
+}
+
+bool
+queue_edit_cancel (struct cluster *cluster, uint64_t id,
+                   struct queued_moves *moves)
+{
+  return cluster_update (cluster, store_cancellation,
+                         &(struct job_change){ id, .moves = moves });
+}
+
+void
+queue_edit_end_removals (struct cluster_record *record)
+{
+  vector_foreach (job, record->jobs) {
+    bool stays = false;
+
+    if (job->leaving.count == 0)
+      continue;
+    vector_foreach (host, job->leaving)
+      stays |= cluster_record_has_host (record, *host);
+    cancel_job (job);
+    job->is_cancelled = stays;
+  }
+}
+
+/* ------------------------------------------------------------ ends of moves */
+
+struct pruning {
+  bool (*edit) (struct cluster *, void *);
+  void *argument;
+  /* For the history, once the transaction has succeeded: a text for each
+   * volume, or for "".
+   */
+  struct pairs events;
+};
+
+/* The command "move" has not achieved its aim if its move is skipped. */
+static bool
+is_failure (const struct queue_move *move)
+{
+  return move->verdict == QUEUE_NO_PLACE || move->verdict == QUEUE_FAILED ||
+    (move->kind == QUEUE_FOR_MOVE && move->verdict != QUEUE_DONE);
+}
+
+static void
+count_move (const struct cluster *cluster, struct cluster_job *job,
+            const struct queue_move *move, struct pairs *events)
+{
+  const struct queued_move *stored = queue_stored (cluster, move);
+  CLEANUP_FREE char *why = queue_view_explain (cluster, move);
   const char *name = cluster_entry (cluster, stored->key)->name;
   const char *from = cluster_host_name (cluster, stored->from);
   const char *to = cluster_host_name (cluster, stored->to);
   const char *result = "skipped, because ";
 
   if (move->verdict == QUEUE_DONE) {
-    queue->done++;
-    queue->done_bytes += stored->bytes;
+    job->done++;
+    job->done_bytes += stored->bytes;
     result = "done";
     why[0] = '\0';
   }
-  else if (move->verdict == QUEUE_NO_PLACE || move->verdict == QUEUE_FAILED) {
-    vector_add (&queue->failed,
-                (struct failed_move){ .volume = lists_copy_text (name),
-                                      .from = lists_copy_text (from),
-                                      .to = lists_copy_text (to),
-                                      .error = lists_copy_text (why) });
+  else if (is_failure (move)) {
+    struct failed_move failed = { .volume = lists_copy_text (name),
+                                  .from = lists_copy_text (from),
+                                  .to = lists_copy_text (to),
+                                  .error = lists_copy_text (why) };
+
+    if (move->verdict == QUEUE_FAILED)
+      advice_extend (&failed.advice, stored->advice);
+    vector_add (&job->failed, failed);
     result = "given up, because ";
   }
   else
-    queue->skipped++;
-  lists_add_text (events, "%s", name);
-  lists_add_text (events, "the move from %s to %s is %s%s", from, to, result,
-                  why);
-}
-
-/* EVENTS is for the history, once the transaction has succeeded. */
-static bool
-remove_ended (struct cluster *cluster, void *events)
-{
-  CLEANUP_QUEUE struct queue judged = queue_view_judge (cluster);
-  struct cluster_queue *queue = &cluster->record.queue;
-  size_t left = 0;
-
-  strings_clear (events);
-  for (size_t i = 0; i < judged.count; i++) {
-    struct queued_move *stored = &queue->moves.at[i];
-
-    if (queue_has_ended (judged.moves[i].verdict)) {
-      count_move (cluster, events, &judged.moves[i], stored);
-      queued_move_clear (stored);
-    }
-    else
-      queue->moves.at[left++] = *stored;
-  }
-  queue->moves.count = left;
-  if (left == 0) {
-    lists_add_text (events, "%s", "");
-    lists_add_text (events,
-                    "the queue has finished: %" PRIu64 " done, %" PRIu64
-                    " skipped, %zu given up",
-                    queue->done, queue->skipped, queue->failed.count);
-  }
-  return left < judged.count;
-}
-
-bool
-queue_edit_prune (struct cluster *cluster)
-{
-  AUTO (strings, events) = {};
-
-  if (!cluster_update (cluster, remove_ended, &events))
-    return false;
-  for (size_t i = 0; i < events.count; i += 2)
-    history_note (KIND_MOVE, events.at[i][0] != '\0' ? events.at[i] : NULL,
-                  "rebalance: %s", events.at[i + 1]);
-  return true;
-}
-
-/* ------------------------------------------------------------------- claims */
-
-struct queued_move *
-queue_edit_find (const struct cluster_record *record,
-                 const struct queue_claim *claim)
-{
-  vector_foreach (move, record->queue.moves)
-    if (record->queue.id == claim->queue && move->number == claim->number)
-      return move;
-  return NULL;
-}
-
-/* One process of a host runs its moves.  So another claim of this host is from
- * a process that has ended.  Returns true if there was one.
- */
-static bool
-drop_claims (struct cluster *cluster)
-{
-  bool has_dropped = false;
-
-  vector_foreach (move, cluster->record.queue.moves) {
-    if (move->began_s == 0 || strcmp (move->from, cluster->me) != 0)
-      continue;
-    move->began_s = 0;
-    lists_set_text (&move->error, "the move was interrupted");
-    has_dropped = true;
-  }
-  return has_dropped;
+    job->skipped++;
+  if (move->kind == QUEUE_FOR_REBALANCE || is_failure (move))
+    lists_set (events, name,
+               files_text ("%s: the move from %s to %s is %s%s", job->kind,
+                           format_or_dash (from), format_or_dash (to), result,
+                           why));
 }
 
 static void
-set_name (char **name, const char *text)
+remove_move (struct cluster *cluster, const struct queue_move *move,
+             struct pairs *events)
 {
-  free (*name);
-  *name = format_text ("%s", text);
+  struct cluster_job *job = cluster_record_job (&cluster->record, move->job);
+  struct queued_move *stored = queue_stored (cluster, move);
+
+  count_move (cluster, job, move, events);
+  queued_move_clear (stored);
+  vector_remove (&job->moves, (size_t) (stored - job->moves.at));
+  if (job->moves.count == 0 && move->kind == QUEUE_FOR_REBALANCE)
+    lists_set (events, "",
+               files_text ("rebalance: the queue has finished: %" PRIu64
+                           " done, %" PRIu64 " skipped, %zu given up",
+                           job->done, job->skipped, job->failed.count));
 }
 
 static bool
-store_claim (struct cluster *cluster, void *argument)
+remove_ended (struct cluster *cluster, void *argument)
 {
-  struct queue_claim *claim = argument;
-  bool has_dropped = drop_claims (cluster);
-  CLEANUP_QUEUE struct queue judged = queue_view_judge (cluster);
+  struct pruning *pruning = argument;
+  bool has_changed = pruning->edit != NULL &&
+    pruning->edit (cluster, pruning->argument);
+  CLEANUP_QUEUE struct queue queue = queue_view_judge (cluster);
 
-  claim->queue = 0;
-  for (size_t i = 0; i < judged.count; i++) {
-    struct queued_move *move = &cluster->record.queue.moves.at[i];
-
-    if (judged.moves[i].verdict != QUEUE_READY ||
-        strcmp (move->from, cluster->me) != 0)
-      continue;
-    claim->queue = cluster->record.queue.id;
-    claim->number = move->number;
-    claim->revision = cluster->record.revision;
-    set_name (&claim->name, cluster_entry (cluster, move->key)->name);
-    set_name (&claim->from, cluster_host_name (cluster, move->from));
-    set_name (&claim->to, cluster_host_name (cluster, move->to));
-    move->was_claimed = true;
-    move->attempts++;
-    move->began_s = (uint64_t) time (NULL);
-    return true;
-  }
-  return has_dropped;
+  pairs_clear (&pruning->events);
+  queue_foreach (move, &queue)
+    if (queue_has_ended (move->verdict)) {
+      remove_move (cluster, move, &pruning->events);
+      has_changed = true;
+    }
+  return has_changed;
 }
 
 bool
-queue_edit_claim (struct cluster *cluster, struct queue_claim *claim)
+queue_edit_prune (struct cluster *cluster,
+                  bool (*edit) (struct cluster *, void *), void *argument)
 {
-  return cluster_update (cluster, store_claim, claim);
-}
+  struct pruning pruning = { edit, argument, {} };
+  bool is_stored = cluster_update (cluster, remove_ended, &pruning);
 
-static bool
-store_result (struct cluster *cluster, void *argument)
-{
-  const struct queue_claim *claim = *(const struct queue_claim **) argument;
-  struct queued_move *move = queue_edit_find (&cluster->record, claim);
-
-  if (move == NULL)
-    return false;
-  if (claim->error == NULL) {
-    cluster->record.queue.timed_bytes += move->bytes;
-    cluster->record.queue.timed_ms += claim->took_ms;
-  }
-  move->began_s = 0;
-  lists_set_text (&move->error, claim->error != NULL ? claim->error : "");
-  return true;
-}
-
-bool
-queue_edit_release (struct cluster *cluster, const struct queue_claim *claim)
-{
-  return cluster_update (cluster, store_result, &claim);
+  vector_foreach (event, pruning.events)
+    if (is_stored)
+      history_note (KIND_MOVE, event->key[0] != '\0' ? event->key : NULL, "%s",
+                    event->value);
+  pairs_clear (&pruning.events);
+  return is_stored;
 }

@@ -12,6 +12,7 @@
 #include "cluster.h"
 #include "duetctl/history/history.h"
 #include "duetctl/run/reach.h"
+#include "queue.h"
 #include "spares.h"
 
 #define SCAN_FILE(key) files_text ("/run/duet-scan/%s.json", key)
@@ -77,6 +78,8 @@ reserve (struct cluster *cluster, void *argument)
   struct cluster_entry *entry = cluster_find_entry (cluster, change->key);
   int me = view_index (cluster, cluster->me);
 
+  if (!queue_claim_holds (&cluster->record, change->claim))
+    return fail_with (false, "the move was cancelled.");
   if (volume == NULL || !place_has_copy (volume, me) ||
       !place_has_copy (volume, change->from) ||
       !view_has_name (cluster, change->key))
@@ -260,83 +263,99 @@ replace_rebuild (struct cluster *cluster, struct replacement *change)
 
 /* ---------------------------------------------------------------- by itself */
 
-/* Sets *IS_READY if the rebuild of VOLUME can begin now. */
-static bool
-check_rebuild (const struct cluster *cluster, const struct place_volume *volume,
-               uint64_t until_ms, bool *is_ready)
+/* Like view_choose.  The report of a host outlasts it by some seconds. */
+static int
+choose_running_host (struct cluster *cluster, const struct place_volume *volume)
 {
-  int to = view_choose (cluster, volume, NO_HOST);
+  int to;
 
-  *is_ready = false;
-  if (to == NO_HOST ||
-      !restart_check (cluster_entry (cluster, volume->key)->name, NULL))
+  while ((to = view_choose (cluster, volume, NO_HOST)) != NO_HOST &&
+         !reach_has_ssh (calls_node (cluster, view_host (cluster, to))))
+    cluster->view.hosts[to].is_up = FACT_NO;
+  return to;
+}
+
+bool
+replace_lost_copy (struct cluster *cluster, const struct queue_claim *claim)
+{
+  const char *key = claim->key;
+  const struct place_volume *volume = view_volume (cluster, key);
+  struct replacement change = {
+    .from = place_peer (volume, view_index (cluster, cluster->me)),
+    .to = choose_running_host (cluster, volume),
+    .claim = claim,
+  };
+
+  if (change.to == NO_HOST)
     return false;
+  snprintf (change.key, ID_TEXT, "%s", key);
+  printf ("%s has lost a copy, and gets a new one on %s.\n", claim->name,
+          view_name (cluster, change.to));
+  return replace_rebuild (cluster, &change);
+}
+
+/* Returns the job that rebuilds the copy of VOLUME on FROM, or NULL. */
+static const struct cluster_job *
+find_rebuild (const struct cluster *cluster, const struct place_volume *volume,
+              int from)
+{
+  vector_foreach (job, cluster->record.jobs)
+    vector_foreach (move, job->moves)
+      if (cluster_record_kind (job) == QUEUE_FOR_REBUILD &&
+          strcmp (move->key, volume->key) == 0 &&
+          view_index (cluster, move->from) == from)
+        return job;
+  return NULL;
+}
+
+/* Sets *IS_DUE if the rebuild of VOLUME has to be queued now. */
+static bool
+check_rebuild (struct cluster *cluster, const struct place_volume *volume,
+               uint64_t until_ms, bool *is_due)
+{
+  const char *name = cluster_entry (cluster, volume->key)->name;
+  const struct cluster_job *job = find_rebuild (
+    cluster, volume, place_peer (volume, volume->source));
+  int to = choose_running_host (cluster, volume);
+
+  *is_due = false;
+  if (to == NO_HOST || !restart_check (name, NULL))
+    return false;
+  if (job != NULL)
+    return !job->is_cancelled ||
+      fail_advising (
+        false,
+        ADVISE ({ ADVICE_REBUILD,
+                  files_text ("%s --to=%s", name, view_name (cluster, to)) }),
+        "job %" PRIu64 " was cancelled.", job->id);
   if (place_needs_eviction (&cluster->view, volume, to))
-    return scan_source (cluster, volume->key, until_ms, is_ready);
-  *is_ready = true;
+    return scan_source (cluster, volume->key, until_ms, is_due);
+  *is_due = true;
   return true;
 }
 
-/* Adds to FINDINGS why a lost copy cannot be rebuilt.  Such a volume then
- * counts as paused in VIEW, so that it does not hold back the others.
- */
+/* Adds the rebuild of VOLUME to MOVES, or to FINDINGS why it cannot begin. */
 static void
-find_obstacles (struct cluster *cluster, struct place_view *view,
-                struct findings *findings)
+plan_rebuild (struct cluster *cluster, const struct place_volume *volume,
+              uint64_t until_ms, struct queued_moves *moves,
+              struct findings *findings)
 {
-  int me = view_index (cluster, cluster->me);
-  uint64_t until_ms = clock_ms () + SCAN_MS;
+  CLEANUP_ADVICE struct advice *advice = NULL;
+  bool is_due;
 
   complain_collect (true);
-  for (size_t i = 0; i < view->count; i++) {
-    struct place_volume *volume = &view->volumes[i];
-    bool is_ready;
+  bool good = check_rebuild (cluster, volume, until_ms, &is_due);
+  CLEANUP_FREE char *why = complain_take_advised (&advice);
 
-    if (!place_is_lost (volume, me, view_rebuild_after_ms (cluster)))
-      continue;
-    bool good = check_rebuild (cluster, volume, until_ms, &is_ready);
-    CLEANUP_ADVICE struct advice *advice = NULL;
-    CLEANUP_FREE char *why = complain_take_advised (&advice);
-
-    if (!good)
-      findings_advise (findings, FINDING_NOT_REBUILT, advice,
-                       cluster_entry (cluster, volume->key)->name, why);
-    volume->is_paused = !is_ready;
-  }
   complain_collect (false);
-}
-
-/* Returns false if no rebuild is due.  The keys in FAILED wait for the next
- * run, so that they do not hold back the other volumes.
- */
-static bool
-rebuild_next (struct cluster *cluster, struct findings *findings,
-              struct strings *failed)
-{
-  struct place_view *view = view_build (cluster);
-  struct replacement change = { .to = NO_HOST };
-  const struct place_volume *volume;
-  int me = view_index (cluster, cluster->me);
-
-  for (size_t i = 0; i < view->count; i++)
-    view->volumes[i].is_paused |= lists_has_text (*failed,
-                                                  view->volumes[i].key);
-  find_obstacles (cluster, view, findings);
-  /* The report of a host outlasts it by some seconds. */
-  while ((volume = place_next_rebuild (
-            view, me, view_rebuild_after_ms (cluster), &change.to)) != NULL &&
-         !reach_has_ssh (calls_node (cluster, view_host (cluster, change.to))))
-    view->hosts[change.to].is_up = FACT_NO;
-  if (volume == NULL)
-    return false;
-  snprintf (change.key, ID_TEXT, "%s", volume->key);
-  change.from = place_peer (volume, me);
-  complain ("%s has lost a copy, and gets a new one on %s.",
-            cluster_entry (cluster, change.key)->name,
-            view_name (cluster, change.to));
-  if (!replace_rebuild (cluster, &change))
-    lists_add_text (failed, "%s", change.key);
-  return true;
+  if (!good)
+    findings_advise (findings, FINDING_NOT_REBUILT, advice,
+                     cluster_entry (cluster, volume->key)->name, why);
+  else if (is_due)
+    vector_add (moves,
+                queue_edit_new_move (cluster, volume,
+                                     place_peer (volume, volume->source),
+                                     NO_HOST));
 }
 
 /* Such a copy never joins again, so a wait for rebuild-after= gains nothing. */
@@ -364,12 +383,18 @@ report_refused_copies (struct cluster *cluster, struct findings *findings)
 }
 
 void
-replace_lost_copies (struct cluster *cluster, struct findings *findings)
+replace_queue_rebuilds (struct cluster *cluster, struct findings *findings)
 {
-  AUTO (strings, failed) = {};
+  const struct place_view *view = view_build (cluster);
+  int me = view_index (cluster, cluster->me);
+  uint64_t until_ms = clock_ms () + SCAN_MS;
+  AUTO (queued_moves, moves) = {};
 
-  while (cluster->record.exists && rebuild_next (cluster, findings, &failed))
-    ;
+  view_foreach (volume, view)
+    if (place_is_lost (volume, me, view_rebuild_after_ms (cluster)))
+      plan_rebuild (cluster, volume, until_ms, &moves, findings);
+  if (moves.count > 0 && !cluster->record.is_frozen)
+    queue_edit_add (cluster, QUEUE_FOR_REBUILD, moves, (struct strings){});
   if (cluster->record.exists)
     report_refused_copies (cluster, findings);
 }

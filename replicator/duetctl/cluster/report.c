@@ -236,6 +236,7 @@ report_send (struct cluster *cluster)
     .revision = cluster->record.revision,
     .has_full_system_disk = has_full_system_disk (),
     .knows_maintenance = true,
+    .knows_jobs = true,
     .unpacks = true, /* report_pack_encode also checks the copy of this one */
   };
 
@@ -510,8 +511,9 @@ publish (const struct cluster *cluster, struct saved_view *saved)
   vector_foreach (entry, cluster->record.volumes)
     add_volume (cluster, &view, entry);
   job_list_mark_stuck (&view, &before, clock_ms ());
-  if (queue_is_active (&cluster->record)) {
-    AUTO (queue_status, queue) = queue_view_describe (cluster);
+  if (queue_view_find_rebalance (cluster) != NULL) {
+    AUTO (queue_status, queue) = queue_view_describe (
+      cluster, queue_view_find_rebalance (cluster));
 
     schema_copy (AS (view_queue, &view.queue), AS (queue_status, &queue));
   }

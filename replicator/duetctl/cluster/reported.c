@@ -84,7 +84,7 @@ SCHEMA_STRUCT (
   FIELD (has_full_system_disk, "system_disk_full"),
   FIELD_OF (counts, arrived, "arrived"),
   FIELD_OF (reported_spares, spares, "spares", ALWAYS),
-  FIELD (unpacks, "unpacks"));
+  FIELD (knows_jobs, "knows_jobs"), FIELD (unpacks, "unpacks"));
 #undef SELF
 
 SCHEMA_VECTOR (reports, LIST, report);

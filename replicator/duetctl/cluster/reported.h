@@ -95,6 +95,7 @@ struct report {
   bool has_full_system_disk;
   struct reported_shutdown shutdown;
   bool knows_maintenance; /* without it, 0.8 warns that the host ignores one */
+  bool knows_jobs;        /* release 0.8 does not */
   bool unpacks;           /* the host can read compressed reports */
   /* These two are not sent. */
   bool was_packed;

@@ -36,7 +36,6 @@ enum {
   SYNC_BYTES = 32 << 20, /* limits the receiver's dirty pages */
   FULL_PERCENT = 95,
   SUSPECTS_MAX = 1 << 16,
-  PROGRESS_MS = 5000,
   GUARD_MS = 1000,
   END_MS = 5000, /* for the receiver to close its files */
   TICK_MS = 50,  /* longer than a step of the clock for file times */
@@ -74,7 +73,7 @@ struct transfer {
   pid_t ssh;
   char *file;
   struct counts sent; /* by ending: the time of the file's last change, or 0 */
-  uint64_t rate, bytes, began_ms, shown_ms, guarded_ms;
+  uint64_t rate, bytes, began_ms, guarded_ms;
   bool (*may_continue) (void *opaque);
   void *opaque;
   bool sends_sums;
@@ -126,7 +125,7 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
     version_number (
       cluster_report_of (cluster, view_host (cluster, change->to))->version) >=
     version_number ("0.9.0");
-  transfer->began_ms = transfer->shown_ms = clock_ms ();
+  transfer->began_ms = clock_ms ();
   if (conf_find (conf, "resync-rate") != NULL)
     values_rate (conf_value (conf, "resync-rate"), &transfer->rate);
   return transfer;
@@ -196,30 +195,6 @@ send_line (const struct transfer *transfer,
   return send_bytes (transfer, text, strlen (text));
 }
 
-/* The space of the files on the disk estimates the first round.  A compressed
- * file has more data, and later rounds come on top.
- */
-static void
-show_progress (const struct transfer *transfer, uint64_t now_ms)
-{
-  AUTO (strings,
-        paths) = files_glob (files_text ("%s" SNAPSHOTS "*", transfer->file));
-  uint64_t total = 0;
-  struct stat file;
-  char left[SIZE_TEXT];
-
-  lists_add_text (&paths, "%s", transfer->file);
-  vector_foreach (path, paths)
-    if (lstat (*path, &file) == 0)
-      total += (uint64_t) file.st_blocks * S_BLKSIZE;
-  printf ("  %s are sent", SIZE_OF (transfer->bytes));
-  if (transfer->bytes > 0 && transfer->bytes < total)
-    printf (" of about %s, %s left", SIZE_OF (total),
-            format_time_left (now_ms - transfer->began_ms, transfer->bytes,
-                              total - transfer->bytes, left));
-  putchar ('\n');
-}
-
 static void
 count_bytes (struct transfer *transfer, uint64_t length)
 {
@@ -230,10 +205,6 @@ count_bytes (struct transfer *transfer, uint64_t length)
     due_ms += transfer->bytes * 1000 / transfer->rate;
   if (due_ms > now_ms)
     run_sleep_ms (due_ms - now_ms);
-  if (now_ms - transfer->shown_ms >= PROGRESS_MS) {
-    show_progress (transfer, now_ms);
-    transfer->shown_ms = now_ms;
-  }
 }
 
 static bool

@@ -198,19 +198,17 @@ describe_volume (struct cluster *cluster, const char *key)
 }
 
 static void
-add_queue (struct cluster *cluster)
+add_move (struct cluster *cluster, const struct queued_move *move)
 {
-  vector_foreach (move, cluster->record.queue.moves) {
-    struct place_volume *volume = view_find_key (&cluster->view, move->key);
-    int from = view_index (cluster, move->from);
-    int to = view_index (cluster, move->to);
+  struct place_volume *volume = view_find_key (&cluster->view, move->key);
+  int from = view_index (cluster, move->from);
+  int to = view_index (cluster, move->to);
 
-    if (volume == NULL || from == NO_HOST || to == NO_HOST)
-      continue;
-    volume->is_queued_for[to] = true;
-    if (cluster_record_reason (move) == REBALANCE_EMPTY)
-      cluster->view.pools[from][volume->pool].is_draining = true;
-  }
+  if (volume == NULL || from == NO_HOST || to == NO_HOST)
+    return;
+  volume->is_queued_for[to] = true;
+  if (cluster_record_reason (move) == REBALANCE_EMPTY)
+    cluster->view.pools[from][volume->pool].is_draining = true;
 }
 
 struct world_host
@@ -218,14 +216,15 @@ view_describe_host (const struct cluster *cluster,
                     const struct cluster_host *host)
 {
   bool is_up = cluster_has_report (cluster, host->id);
-  const char *state = host->is_leaving ? "leaving" : "up";
+  bool is_leaving = cluster_record_is_leaving (&cluster->record, host->id);
+  const char *state = is_leaving ? "leaving" : "up";
 
   return (struct world_host){
     .name = host->name,
     .id = host->id,
     .state = is_up ? state : "away",
     .is_up = is_up ? FACT_YES : FACT_NO,
-    .is_leaving = host->is_leaving,
+    .is_leaving = is_leaving,
     .is_in_maintenance = maintenance_has_host (&cluster->record.maintenance,
                                                host->name),
   };
@@ -264,7 +263,9 @@ view_build (struct cluster *cluster)
   }
   vector_foreach (entry, cluster->record.volumes)
     view->volumes[view->count++] = describe_volume (cluster, entry->key);
-  add_queue (cluster);
+  vector_foreach (job, cluster->record.jobs)
+    vector_foreach (move, job->moves)
+      add_move (cluster, move);
   return view;
 }
 

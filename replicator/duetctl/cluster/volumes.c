@@ -269,7 +269,7 @@ has_absent_host (const struct cluster *cluster, const char *pool)
     const struct pool_facts *state = vector_find (report->pools, name, pool);
 
     if (cluster->view.hosts[view_index (cluster, host->id)].is_up == FACT_YES ||
-        host->is_leaving)
+        cluster_record_is_leaving (&cluster->record, host->id))
       continue;
     if (report->exists ? state != NULL && state->is_mounted
                        : strcmp (pool, POOL_DEFAULT) == 0 ||

@@ -29,10 +29,10 @@ audit_choose_volume (const char *volume)
 }
 
 static bool
-is_among (const struct command_line *line, const char *const *names)
+is_among (const struct duetctl_command *command, const char *const *names)
 {
   for (; *names != NULL; names++)
-    if (strcmp (line->command->name, *names) == 0)
+    if (strcmp (command->name, *names) == 0)
       return true;
   return false;
 }
@@ -52,6 +52,18 @@ is_routine (const struct command_line *line)
     line->command->run == run_detach_all;
 }
 
+bool
+audit_only_reads (const struct duetctl_command *command)
+{
+  return is_among (
+    command,
+    WORDS ("health", "status", "list", "clients", "events", "top", "history",
+           "report", "wait", "monitor", "host", "pool", "pool list", "witness",
+           "check", "snapshot", "snapshot list", "snapshot changes", "backup",
+           "mirror", "mirror list", "mirror states", "mirror verify",
+           "dump-meta", "rebalance status", "jobs"));
+}
+
 static bool
 changes_something (const struct command_line *line)
 {
@@ -61,20 +73,13 @@ changes_something (const struct command_line *line)
     return is_given (line, OPTION_ACCEPT);
   if (line->command->run == run_set)
     return line->setting != NULL;
-  return !is_routine (line) &&
-    !is_among (line,
-               WORDS ("health", "status", "list", "clients", "events", "top",
-                      "history", "report", "wait", "monitor", "host", "pool",
-                      "pool list", "witness", "check", "snapshot",
-                      "snapshot list", "snapshot changes", "backup", "mirror",
-                      "mirror list", "mirror states", "mirror verify",
-                      "dump-meta", "rebalance status"));
+  return !is_routine (line) && !audit_only_reads (line->command);
 }
 
 static bool
 is_long (const struct command_line *line)
 {
-  return is_among (line,
+  return is_among (line->command,
                    WORDS ("move", "rebalance", "host add", "host repair",
                           "host remove", "apply", "teardown", "pool replace",
                           "snapshot rollback", "mirror promote",

@@ -11,6 +11,8 @@
 void audit_remember (int count, char **words);
 /* The command acts on VOLUME, even if the user has named none. */
 void audit_choose_volume (const char *volume);
+/* Does COMMAND change nothing, whatever options the user gives? */
+bool audit_only_reads (const struct duetctl_command *command);
 /* Called before LINE runs, and with its exit STATUS. */
 void audit_begin (const struct command_line *line);
 void audit_end (const struct command_line *line, int status);

@@ -49,6 +49,7 @@ answer_sync (struct request *request)
   if (!connect_cluster (&cluster) || !sync_changes (&cluster, key_of (request)))
     return EXIT_REFUSED;
   report_publish (&cluster);
+  queue_run_start (&cluster);
   return answers_reply (AS (pairs, &cluster.errors));
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * host-commands.c: "duetctl host" and "duetctl move".  The first one lists the
- * hosts.  With --scheduled, it is the run of duet-cluster.timer.
+ * host-commands.c: "duetctl host" lists the hosts.  With --scheduled, it is the
+ * run of duet-cluster.timer.
  */
 #include "duetctl/output/table.h"
 #include "duetctl/cluster/catch-up.h"
@@ -14,8 +14,6 @@
 #include "duetctl/cluster/host-change.h"
 #include "duetctl/cluster/members.h"
 #include "duetctl/cluster/queue.h"
-#include "duetctl/cluster/spares.h"
-#include "duetctl/cluster/move.h"
 
 /* ---------------------------------------------------------------- the timer */
 
@@ -93,7 +91,7 @@ run_once (bool *has_new_files)
   }
   /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
   if (!task_is_locked (PAIR_NAME))
-    replace_lost_copies (&cluster, &findings);
+    replace_queue_rebuilds (&cluster, &findings);
   queue_run_watch (&cluster);
   if (!cluster.record.exists)
     return EXIT_UNREACHABLE;
@@ -174,18 +172,4 @@ run_host (const struct command_line *line)
   table_print (stdout, table, "llrl", 0);
   maintenance_print (&cluster.record.maintenance);
   return is_open ? EXIT_OK : EXIT_UNREACHABLE;
-}
-
-int
-run_move (const struct command_line *line)
-{
-  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-
-  setlinebuf (stdout);
-  if (!cluster_open (&cluster))
-    return cluster.etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
-  return move_copy (&cluster, line->words[0], line->options[OPTION_FROM],
-                    line->options[OPTION_TO])
-    ? EXIT_OK
-    : EXIT_REFUSED;
 }

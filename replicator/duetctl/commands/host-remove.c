@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * host-remove.c: "duetctl host remove" empties hosts, and then retires them.
- * The moves can take hours, so they run between two changes (change.h): the
- * first one only checks and asks.
+ * The moves can take hours, so they are a job between two changes (change.h):
+ * the first one only checks and asks.
  */
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/apply/apply.h"
@@ -10,6 +10,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/setup/setup.h"
+#include "duetctl/cluster/queue.h"
 #include "duetctl/cluster/spares.h"
 
 struct removal {
@@ -257,15 +258,6 @@ show_losses (const struct removal *removal, const struct cluster_record *record)
 }
 
 static bool
-mark_hosts (struct cluster *cluster, void *removal)
-{
-  vector_foreach (host, cluster->record.hosts)
-    if (is_leaving (removal, host->name))
-      host->is_leaving = true;
-  return true;
-}
-
-static bool
 has_leaving_copy (const struct removal *removal, const struct cluster *cluster,
                   const struct place_volume *volume)
 {
@@ -421,10 +413,19 @@ show_moves (struct removal *removal)
     return false;
   if (!calls_sync_all (&cluster, ""))
     return fail_to_move (removal);
-  mark_hosts (&cluster, removal);
   bool can_drop = has_only_outdated_copies (removal, &cluster);
   struct place_view *view = view_build (&cluster);
 
+  /* A host with release 0.8 runs no job, but rebuilds a dropped copy. */
+  if (can_drop && queue_view_find_old_host (&cluster) != NULL) {
+    show_rebuilds (removal, &cluster.record);
+    removal->drops_copies = true;
+    return true;
+  }
+  if (!queue_view_check_releases (&cluster))
+    return fail_to_move (removal);
+  for (int i = 0; i < view->host_count; i++)
+    view->hosts[i].is_leaving |= is_leaving (removal, view_name (&cluster, i));
   for (int i = 0; i < view->host_count; i++) {
     const struct place_volume *stuck = is_leaving (removal,
                                                    view_name (&cluster, i))
@@ -527,28 +528,23 @@ preview (struct change *change)
 
 /* ----------------------------------------------------------------- the work */
 
-static bool
-has_copy (const struct cluster *cluster, const char *key, const char *host)
+/* Adds the job that empties the hosts.  Returns like queue_edit_add. */
+static uint64_t
+queue_removal (const struct removal *removal, struct cluster *cluster)
 {
-  return entry_has_host (cluster_entry (cluster, key), host);
-}
+  const struct place_view *view = view_build (cluster);
+  AUTO (queued_moves, moves) = {};
+  AUTO (strings, leaving) = {};
 
-/* The timers rebuild the copies of a lost host too, and may be faster. */
-static bool
-move_away (const struct removal *removal, struct cluster *cluster,
-           const char *key, const char *host)
-{
-  const char *name = files_text ("%s", cluster_entry (cluster, key)->name);
-  const char *from = files_text ("%s", cluster_host_name (cluster, host));
-
-  if (move_copy (cluster, name, from, NULL))
-    return true;
-  /* This waits for the running steps of the timers. */
-  if (removal->has_running_host || !calls_sync_all (cluster, "") ||
-      has_copy (cluster, key, host))
-    return false;
-  printf ("%s: its copy on %s has been replaced meanwhile.\n", name, from);
-  return true;
+  for (int i = 0; i < view->host_count; i++) {
+    if (!is_leaving (removal, view_name (cluster, i)))
+      continue;
+    lists_add_text (&leaving, "%s", view_host (cluster, i));
+    view_foreach (volume, view)
+      if (place_has_copy (volume, i))
+        vector_add (&moves, queue_edit_new_move (cluster, volume, i, NO_HOST));
+  }
+  return queue_edit_add (cluster, QUEUE_FOR_REMOVAL, moves, leaving);
 }
 
 static bool
@@ -559,22 +555,14 @@ empty_hosts (struct removal *removal)
   /* A repeated command may find the record frozen, and the hosts empty. */
   if (!removal->needs_moves)
     complain_silence (true);
-  bool is_marked = cluster_open (&cluster) &&
-    cluster_update (&cluster, mark_hosts, removal);
-  AUTO (cluster_record, record) = {};
+  uint64_t id = cluster_open (&cluster) ? queue_removal (removal, &cluster) : 0;
 
   if (!removal->needs_moves)
     complain_silence (false);
-  if (!is_marked)
+  if (id == 0)
     return !removal->needs_moves;
-  /* Each move reads the record again. */
-  cluster_record_set (&record, &cluster.record);
-  vector_foreach (entry, record.volumes)
-    vector_foreach (host, record.hosts)
-      if (is_leaving (removal, host->name) &&
-          has_copy (&cluster, entry->key, host->id) &&
-          !move_away (removal, &cluster, entry->key, host->id))
-        return fail_to_move (removal);
+  if (queue_follow (&cluster, id, 0, false) != EXIT_OK)
+    return fail_to_move (removal);
   AUTO (reported_spares, spares) = spares_of_cluster (&cluster);
 
   vector_foreach (spare, spares) {

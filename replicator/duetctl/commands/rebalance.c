@@ -1,203 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * rebalance.c: "duetctl rebalance" shows a plan and queues it.  Its subcommands
- * show, pause and cancel the queue.  With --scheduled, it runs a queued move.
+ * rebalance.c: "duetctl rebalance" shows a plan, and adds it as a job.
  */
-#include "base/clock.h"
 #include "duetctl/cluster/queue.h"
 #include "duetctl/commands.h"
+#include "duetctl/history/history.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/output/table.h"
 
-enum { POLL_MS = 2000, SHOW_MS = 10000, UNDO_MS = 60000 };
-
 #define name_of(cluster, volume) cluster_entry (cluster, (volume)->key)->name
-#define fail_to_open(cluster) \
-  ((cluster)->etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED)
-
-/* ---------------------------------------------------------------- the queue */
-
-static void
-show_queued_move (struct table *rows, const struct queue_row *move)
-{
-  struct strings *row = table_new_row (rows);
-
-  table_add (row, "%s", move->volume);
-  table_add (row, "%s", move->from);
-  table_add (row, "%s", move->to);
-  table_add (row, "%s", SIZE_OF (move->total_bytes));
-  if (move->runs)
-    table_add (row, "runs: %s are sent", SIZE_OF (move->done_bytes));
-  else
-    table_add (
-      row, "waits: %s%s%s", move->waits,
-      move->error[0] == '\0' ? "" : "; the last attempt: ", move->error);
-}
-
-static void
-show_queue (const struct queue_status *queue)
-{
-  AUTO (table, rows) = table_new ("VOLUME,FROM,TO,SIZE,STATE");
-
-  printf ("rebalance: %s\n", queue->text);
-  vector_foreach (move, queue->moves)
-    show_queued_move (&rows, move);
-  if (queue->moves.count > 0)
-    table_print (stdout, rows, "lllrl", 0);
-  vector_foreach (move, queue->failed)
-    printf ("%s: its move from %s to %s was given up, because %s\n",
-            move->volume, move->from, move->to, move->error);
-}
-
-/* Each poll connects anew, because a change of hosts can replace etcd. */
-static bool
-reopen (struct cluster *cluster)
-{
-  cluster_close (cluster);
-  complain_silence (true);
-  bool is_open = cluster_open (cluster);
-
-  complain_silence (false);
-  return is_open;
-}
-
-static int
-judge_end (const struct cluster *cluster, uint64_t id)
-{
-  struct cluster_queue queue = cluster->record.queue;
-
-  if (queue.id != id)
-    return fail_with (EXIT_REFUSED,
-                      "another plan has replaced this one.  See: "
-                      "duetctl rebalance status");
-  if (queue.is_cancelled)
-    return fail_with (EXIT_REFUSED, "the plan was cancelled.");
-  if (queue.failed.count > 0)
-    return fail_advising (EXIT_REFUSED, ADVISE ({ ADVICE_REPEAT, "" }),
-                          "some moves were given up.");
-  return EXIT_OK;
-}
-
-/* Waits until the present queue has ended.  Returns the exit status. */
-static int
-follow_queue (struct cluster *cluster, const struct command_line *line)
-{
-  uint64_t id = cluster->record.queue.id;
-  uint64_t began_ms = clock_ms (), shown_ms = 0;
-  CLEANUP_FREE char *shown = NULL;
-
-  while (
-    !cluster->record.exists ||
-    (cluster->record.queue.id == id && queue_is_active (&cluster->record))) {
-    if (line->timeout_ms != 0 && clock_ms () - began_ms >= line->timeout_ms)
-      return fail_with (EXIT_TIMEOUT,
-                        "the queue has not finished yet, and "
-                        "continues: duetctl rebalance status");
-    AUTO (queue_status, queue) = queue_view_describe (cluster);
-    const char *text = queue.exists ? queue.text
-                                    : "waiting, because etcd does not answer";
-
-    if (!is_given (line, OPTION_JSON) &&
-        (shown == NULL ||
-         (strcmp (text, shown) != 0 && clock_ms () - shown_ms >= SHOW_MS))) {
-      printf ("rebalance: %s\n", text);
-      free (shown);
-      shown = format_text ("%s", text);
-      shown_ms = clock_ms ();
-    }
-    run_sleep_ms (POLL_MS);
-    reopen (cluster);
-  }
-  AUTO (queue_status, queue) = queue_view_describe (cluster);
-
-  if (commands_needs_text (line, queue.exists, AS (queue_status, &queue)))
-    show_queue (&queue);
-  return judge_end (cluster, id);
-}
-
-int
-run_rebalance_status (const struct command_line *line)
-{
-  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-
-  setlinebuf (stdout);
-  if (!cluster_open (&cluster))
-    return fail_to_open (&cluster);
-  AUTO (queue_status, queue) = queue_view_describe (&cluster);
-
-  if (!queue.exists)
-    puts (is_given (line, OPTION_JSON) ? "null" : "No plan was queued so far.");
-  else if (is_given (line, OPTION_WAIT))
-    return follow_queue (&cluster, line);
-  else if (commands_needs_text (line, queue.exists, AS (queue_status, &queue)))
-    show_queue (&queue);
-  return EXIT_OK;
-}
-
-int
-run_rebalance_pause (const struct command_line *line)
-{
-  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  bool pauses = strcmp (line->command->name, "rebalance pause") == 0;
-
-  if (!cluster_open (&cluster))
-    return fail_to_open (&cluster);
-  if (!queue_edit_pause (&cluster, pauses))
-    return EXIT_REFUSED;
-  report_publish (&cluster);
-  AUTO (queue_status, queue) = queue_view_describe (&cluster);
-
-  show_queue (&queue);
-  if (pauses)
-    puts ("A move that runs is completed.  To continue, run: duetctl rebalance "
-          "resume");
-  return EXIT_OK;
-}
-
-/* Returns a volume whose move in MOVES still sends data, or NULL. */
-static const char *
-find_sending (const struct cluster *cluster, struct queued_moves moves)
-{
-  vector_foreach (move, moves) {
-    const struct cluster_entry *entry = cluster_entry (cluster, move->key);
-
-    if (move->began_s != 0 && cluster_has_report (cluster, move->from) &&
-        strcmp (entry->next.owner, move->from) == 0)
-      return entry->name;
-  }
-  return NULL;
-}
-
-/* A running move ends when its host has followed the record. */
-int
-run_rebalance_cancel (const struct command_line *line)
-{
-  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  AUTO (queued_moves, moves) = {};
-  const char *name = NULL;
-
-  (void) line;
-  if (!cluster_open (&cluster))
-    return fail_to_open (&cluster);
-  if (!queue_edit_cancel (&cluster, &moves))
-    return EXIT_REFUSED;
-  report_publish (&cluster);
-  for (uint64_t until_ms = clock_ms () + UNDO_MS; !cluster.record.exists ||
-       (name = find_sending (&cluster, moves)) != NULL;
-       reopen (&cluster)) {
-    if (clock_ms () >= until_ms)
-      return fail_with (EXIT_TIMEOUT,
-                        "the queue is cancelled, but %s%s may still run.  See: "
-                        "duetctl health",
-                        cluster.record.exists ? "the move of " : "a move",
-                        cluster.record.exists ? name : "");
-    run_sleep_ms (POLL_MS);
-  }
-  printf ("The queue is cancelled.  Complete moves stay as they are.\n");
-  return EXIT_OK;
-}
-
-/* ----------------------------------------------------------------- the plan */
 
 /* What --from and --pool select.  The host is an id, or "" for no host. */
 struct selection {
@@ -377,15 +188,10 @@ list_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
 
   for (size_t i = 0; i < plan->count; i++) {
     const struct rebalance_move *move = &plan->moves[i];
-    struct queued_move queued = {
-      .number = i + 1,
-      .bytes = place_size (move->volume),
-      .reason = lists_copy_text (cluster_record_reason_word (move->reason)),
-    };
+    struct queued_move queued = queue_edit_new_move (cluster, move->volume,
+                                                     move->from, move->to);
 
-    snprintf (queued.key, ID_TEXT, "%s", move->volume->key);
-    snprintf (queued.from, ID_TEXT, "%s", view_host (cluster, move->from));
-    snprintf (queued.to, ID_TEXT, "%s", view_host (cluster, move->to));
+    queued.reason = lists_copy_text (cluster_record_reason_word (move->reason));
     vector_add (&moves, queued);
   }
   return moves;
@@ -462,13 +268,18 @@ carry_out (struct cluster *cluster, const struct command_line *line,
   if (!is_given (line, OPTION_YES) &&
       !terminal_agree ("Each move pauses its guest for a moment.  Continue?"))
     return fail_with (EXIT_REFUSED, "nothing was changed.");
-  if (!queue_edit_begin (cluster, moves))
+  uint64_t id = queue_edit_add (cluster, QUEUE_FOR_REBALANCE, moves,
+                                (struct strings){});
+
+  if (id == 0)
     return EXIT_REFUSED;
+  history_note (KIND_MOVE, NULL, "rebalance: a plan with %zu move%s is queued",
+                moves.count, moves.count == 1 ? "" : "s");
   report_publish (cluster);
   puts (
     "The moves are queued, and continue if this command ends.  See: duetctl "
     "rebalance status");
-  return follow_queue (cluster, line);
+  return jobs_follow_rebalance (cluster, line, id);
 }
 
 /* Reads new reports, and checks that a plan can rely on them. */
@@ -478,13 +289,13 @@ prepare (struct cluster *cluster, const struct command_line *line,
 {
   if (!read_selection (cluster, line, selection))
     return false;
-  if (queue_is_active (&cluster->record))
+  if (queue_view_find_rebalance (cluster) != NULL)
     return fail_with (false,
                       "an earlier plan is not complete.  See duetctl rebalance "
                       "status, or run: duetctl rebalance cancel");
   /* A volume with an error is not in sync, and so stays where it is. */
   calls_sync_all (cluster, "");
-  if (!cluster->record.exists)
+  if (!cluster->record.exists || !queue_view_check_releases (cluster))
     return false;
   view_build (cluster);
   if (selection->host[0] != '\0' &&
@@ -501,14 +312,12 @@ run_rebalance (const struct command_line *line)
   size_t staying;
 
   setlinebuf (stdout);
-  if (is_given (line, OPTION_SCHEDULED))
-    return queue_run_move ();
   if (is_given (line, OPTION_POOL) && !is_given (line, OPTION_FROM))
     return fail_with (EXIT_USAGE,
                       "--pool needs --from=HOST, because a copy "
                       "moves to the same pool of another host.");
   if (!cluster_open (&cluster))
-    return fail_to_open (&cluster);
+    return cluster_open_status (&cluster);
   if (!prepare (&cluster, line, &selection))
     return fail_with (EXIT_REFUSED, "nothing was changed.");
   AUTO (queued_moves, moves) = make_plan (&cluster, &selection, &staying);

@@ -194,28 +194,6 @@ place_is_lost (const struct place_volume *volume, int host, uint64_t after_ms)
      (after_ms != 0 && volume->alone_ms >= after_ms));
 }
 
-static bool
-is_busy (const struct place_view *view, int host)
-{
-  unsigned count = 0;
-
-  view_foreach (one, view)
-    count += one->is_filling && place_has_copy (one, host);
-  return count >= PLACE_REBUILDS;
-}
-
-const struct place_volume *
-place_next_rebuild (const struct place_view *view, int host, uint64_t after_ms,
-                    int *target)
-{
-  for (int in_use = 1; in_use >= 0 && !is_busy (view, host); in_use--)
-    view_foreach (one, view)
-      if (one->is_in_use == in_use && place_is_lost (one, host, after_ms) &&
-          (*target = place_choose (view, one)) != NO_HOST)
-        return is_busy (view, *target) ? NULL : one;
-  return NULL;
-}
-
 enum gate_answer
 place_ask_gate (const struct place_view *view,
                 const struct place_volume *volume, int host)

@@ -79,6 +79,12 @@ enum place_refusal {
   ((volume)->hosts[0] == (host) || (volume)->hosts[1] == (host))
 #define place_peer(volume, host) ((volume)->hosts[(volume)->hosts[0] == (host)])
 
+/* The host that replaces the copy on FROM.  A current copy is sent by its own
+ * host, and an outdated one is rebuilt by the other host.
+ */
+#define place_runner(volume, from) \
+  ((volume)->has_two_members ? (from) : (volume)->source)
+
 /* Does HOST have a copy in POOL that must catch up with its peer? */
 static inline bool
 place_has_outdated (const struct place_view *view, unsigned pool, int host)
@@ -124,10 +130,6 @@ const struct place_volume *place_new_volumes (struct place_view *view,
 /* Should HOST rebuild the second copy of VOLUME?  AFTER_MS 0 means never. */
 bool place_is_lost (const struct place_volume *volume, int host,
                     uint64_t after_ms);
-/* Returns the volume that HOST rebuilds now, or NULL.  Sets *TARGET. */
-const struct place_volume *place_next_rebuild (const struct place_view *view,
-                                               int host, uint64_t after_ms,
-                                               int *target);
 /* Asks the gate whether the copy of VOLUME may leave HOST, as far as the view
  * knows.
  */

@@ -7,11 +7,11 @@
 
 #include "ledger.h"
 
-/* The jobs that run, or are about to. */
+/* The moves that run, or are about to. */
 struct load {
   unsigned jobs[HOSTS_MAX];
   unsigned busy_disks[PLACE_POOLS]; /* a bit for each host */
-  unsigned senders;                 /* the same; a host runs one queued move */
+  unsigned runners[QUEUE_KINDS];    /* the same */
 };
 
 static unsigned
@@ -55,7 +55,7 @@ add_move (struct load *load, const struct queue_move *move)
 
   add_job (load, move->volume->pool,
            (hosts_of (move->volume) | bit_of (move->to)) & ~counted);
-  load->senders |= bit_of (move->from);
+  load->runners[move->kind] |= bit_of (move->runner);
 }
 
 /* A disk takes part in one move at a time, and a host in as many as rebuilds.
@@ -69,14 +69,24 @@ is_within_limits (const struct load *load, const struct queue_move *move)
     if ((hosts & bit_of (i)) != 0 && load->jobs[i] >= PLACE_REBUILDS)
       return false;
   return (load->busy_disks[move->volume->pool] & hosts) == 0 &&
-    (load->senders & bit_of (move->from)) == 0;
+    (load->runners[move->kind] & bit_of (move->from)) == 0;
+}
+
+static bool
+has_enough_rebuilds (const struct place_view *view, int host)
+{
+  unsigned count = 0;
+
+  view_foreach (one, view)
+    count += one->is_filling && place_has_copy (one, host);
+  return count >= PLACE_REBUILDS;
 }
 
 static bool
 runs (const struct place_view *view, const struct queue_move *move)
 {
-  return move->is_claimed && move->volume != NULL && move->from != NO_HOST &&
-    view->hosts[move->from].is_up == FACT_YES;
+  return move->is_claimed && move->volume != NULL &&
+    move->claimant != NO_HOST && view->hosts[move->claimant].is_up == FACT_YES;
 }
 
 /* -------------------------------------------------------- the whole cluster */
@@ -92,7 +102,7 @@ awaits_copy (const struct place_view *view, const struct queue *queue,
     return false;
   if (volume->hosts[1] != NO_HOST && volume->alone_ms == 0)
     return true;
-  return (queue->has_rebuilds || volume->hosts[1] == NO_HOST) &&
+  return (queue->rebuild_after_ms != 0 || volume->hosts[1] == NO_HOST) &&
     place_choose (view, volume) != NO_HOST;
 }
 
@@ -125,54 +135,167 @@ find_repair (const struct place_view *view, const struct queue *queue,
   return NULL;
 }
 
-/* Returns what holds back all moves, as the result of a move. */
-static struct queue_move
-judge_cluster (const struct place_view *view, const struct queue *queue)
+/* Returns what holds back a whole rebalance, or QUEUE_READY. */
+static enum queue_verdict
+judge_cluster (const struct place_view *view, struct queue_move *move)
 {
-  if (queue->is_paused)
-    return (struct queue_move){ .verdict = QUEUE_PAUSED };
+  if (move->is_paused)
+    return QUEUE_PAUSED;
   for (int i = 0; i < view->host_count; i++)
-    if (view->hosts[i].is_in_maintenance || view->hosts[i].is_leaving)
-      return (struct queue_move){
-        .verdict = view->hosts[i].is_leaving ? QUEUE_REMOVAL
-                                             : QUEUE_MAINTENANCE,
-        .awaited_host = i,
-      };
-  return (struct queue_move){ .verdict = QUEUE_READY };
+    if (view->hosts[i].is_in_maintenance || view->hosts[i].is_leaving) {
+      move->awaited_host = i;
+      return view->hosts[i].is_leaving ? QUEUE_REMOVAL : QUEUE_MAINTENANCE;
+    }
+  return QUEUE_READY;
 }
 
 /* ----------------------------------------------------------------- one move */
 
 #define earlier_foreach(one, queue, move)                                  \
   for (const struct queue_move *one = (queue)->moves; one < (move); one++) \
-    if (!queue_has_ended (one->verdict))
+    if (!queue_has_ended (one->verdict) && one->verdict != QUEUE_CANCELLED)
 
-/* The plan may be old.  Returns QUEUE_READY if MOVE still has its purpose. */
+/* A rebalance keeps the order of its plan.  Any other move waits only for one
+ * that advances, so that no waiting move can hold back a repair.
+ */
+static bool
+is_volume_taken (const struct place_view *view, const struct queue *queue,
+                 const struct queue_move *move)
+{
+  earlier_foreach (other, queue, move)
+    if (other->volume == move->volume &&
+        (other->verdict == QUEUE_READY || move->kind == QUEUE_FOR_REBALANCE))
+      return true;
+  queue_foreach (other, queue)
+    if (other->volume == move->volume && runs (view, other))
+      return true;
+  return false;
+}
+
+/* If a volume loses a copy again, that is the work of another rebuild. */
 static enum queue_verdict
-judge_purpose (const struct queue *queue, const struct queue_move *move)
+judge_arrival (const struct place_view *view, const struct queue_move *move)
 {
   const struct place_volume *volume = move->volume;
+
+  if (volume->has_two_members)
+    return QUEUE_DONE;
+  if (volume->is_filling)
+    return QUEUE_FILLS;
+  if (move->kind == QUEUE_FOR_REBUILD &&
+      (move->is_cancelled || place_has_copy (volume, NO_HOST) ||
+       find_absent (view, hosts_of (volume)) != NO_HOST))
+    return QUEUE_OBSOLETE;
+  return QUEUE_NOT_IN_SYNC;
+}
+
+/* The job may be old.  Returns QUEUE_READY if MOVE still has its purpose. */
+static enum queue_verdict
+judge_purpose (const struct place_view *view, const struct queue *queue,
+               const struct queue_move *move)
+{
+  const struct place_volume *volume = move->volume;
+  bool is_planned = move->kind == QUEUE_FOR_REBALANCE;
   bool must_leave = move->reason == REBALANCE_EMPTY;
 
   if (volume == NULL)
     return QUEUE_OBSOLETE;
-  earlier_foreach (other, queue, move)
-    if (other->volume == volume)
-      return QUEUE_TURN;
-  bool has_left = move->from == NO_HOST || !place_has_copy (volume, move->from);
+  if (move->has_failed)
+    return QUEUE_FAILED;
+  if (is_volume_taken (view, queue, move))
+    return QUEUE_TURN;
+  bool has_left = (move->from == NO_HOST && !move->gives_up) ||
+    !place_has_copy (volume, move->from);
   bool has_arrived = move->to != NO_HOST && place_has_copy (volume, move->to);
 
-  if (has_left && has_arrived)
-    return volume->has_two_members ? QUEUE_DONE : QUEUE_NOT_IN_SYNC;
   if (has_left)
-    return QUEUE_OBSOLETE;
-  if (has_arrived || move->to == NO_HOST)
+    return has_arrived || move->chooses ? judge_arrival (view, move)
+                                        : QUEUE_OBSOLETE;
+  if (!move->chooses && (has_arrived || move->to == NO_HOST))
     return must_leave ? QUEUE_NO_PLACE : QUEUE_OBSOLETE;
-  if (!must_leave && move->reason != REBALANCE_REBUILD &&
+  if (is_planned && !must_leave && move->reason != REBALANCE_REBUILD &&
       rebalance_takes_local_copy (volume, move->from, move->to))
     return QUEUE_HAS_GUEST;
   return move->attempts >= QUEUE_ATTEMPTS ? QUEUE_FAILED : QUEUE_READY;
 }
+
+/* ----------------------------------------------------- "move", and removals */
+
+/* The administrator waits for such a move.  So it waits only for what it needs
+ * itself, and fails at once if its copy has no room.
+ */
+static enum queue_verdict
+judge_command (const struct place_view *view, struct queue_move *move,
+               const struct load *load)
+{
+  const struct place_volume *volume = move->volume;
+  unsigned needed = hosts_of (volume) | bit_of (move->to);
+  enum gate_answer answer = place_ask_gate (view, volume, move->from);
+
+  if (move->gives_up)
+    needed = bit_of (place_peer (volume, move->from)) | bit_of (move->to);
+  move->awaited_host = find_absent (view, needed);
+  if (move->awaited_host != NO_HOST)
+    return QUEUE_HOST_AWAY;
+  move->awaited_host = answer == GATE_OTHER_IN_MAINTENANCE
+    ? place_peer (volume, move->from)
+    : move->to;
+  if (move->awaited_host != NO_HOST &&
+      view->hosts[move->awaited_host].is_in_maintenance)
+    return QUEUE_MAINTENANCE;
+  if (answer != GATE_OPEN || (!volume->has_two_members && !move->gives_up))
+    return volume->is_paused ? QUEUE_VOLUME_PAUSED : QUEUE_NOT_IN_SYNC;
+  if (volume->has_two_members && volume->target != NO_HOST)
+    return QUEUE_TURN;
+  /* Each move of a removal chooses its host after the previous one. */
+  if (move->kind == QUEUE_FOR_REMOVAL && load->runners[move->kind] != 0)
+    return QUEUE_TURN;
+  return QUEUE_READY;
+}
+
+/* ----------------------------------------------------------------- rebuilds */
+
+/* Does a volume in use wait for a rebuild by SOURCE? */
+static bool
+has_urgent_rebuild (const struct queue *queue, int source)
+{
+  queue_foreach (one, queue)
+    if (one->kind == QUEUE_FOR_REBUILD && !one->is_cancelled &&
+        one->volume != NULL && one->volume->is_in_use &&
+        place_has_copy (one->volume, one->from) &&
+        place_is_lost (one->volume, source, queue->rebuild_after_ms))
+      return true;
+  return false;
+}
+
+/* The timer queues a rebuild again if it is still due, or says why not. */
+static enum queue_verdict
+judge_rebuild (const struct place_view *view, const struct queue *queue,
+               const struct queue_move *move, const struct load *load)
+{
+  const struct place_volume *volume = move->volume;
+  int source = volume->source;
+
+  if (source == NO_HOST || source == move->from ||
+      !place_is_lost (volume, source, 1))
+    return QUEUE_OBSOLETE;
+  if (move->is_cancelled)
+    return QUEUE_CANCELLED;
+  int target = place_choose (view, volume);
+
+  if (target == NO_HOST)
+    return QUEUE_OBSOLETE;
+  /* Hosts can differ in this setting, and only that of the source counts. */
+  if (!place_is_lost (volume, source, queue->rebuild_after_ms))
+    return QUEUE_NOT_IN_SYNC;
+  if ((load->runners[move->kind] & bit_of (source)) != 0 ||
+      (!volume->is_in_use && has_urgent_rebuild (queue, source)) ||
+      has_enough_rebuilds (view, source) || has_enough_rebuilds (view, target))
+    return QUEUE_TURN;
+  return QUEUE_READY;
+}
+
+/* ---------------------------------------------------------------- rebalance */
 
 static enum queue_verdict
 judge_copies (const struct place_view *view, struct queue_move *move)
@@ -217,18 +340,13 @@ judge_room (const struct place_view *view, const struct queue *queue,
 }
 
 static enum queue_verdict
-judge_move (const struct place_view *view, const struct queue *queue,
-            struct queue_move *move, const struct queue_move *all,
-            const struct load *load)
+judge_planned (const struct place_view *view, const struct queue *queue,
+               struct queue_move *move, const struct load *load)
 {
-  enum queue_verdict verdict = judge_purpose (queue, move);
+  enum queue_verdict verdict = judge_cluster (view, move);
 
   if (verdict != QUEUE_READY)
     return verdict;
-  if (all->verdict != QUEUE_READY) {
-    move->awaited_host = all->awaited_host;
-    return all->verdict;
-  }
   if ((move->awaited_volume = find_repair (view, queue, move)) != NULL)
     return QUEUE_REBUILD;
   if ((verdict = judge_copies (view, move)) != QUEUE_READY)
@@ -237,26 +355,42 @@ judge_move (const struct place_view *view, const struct queue *queue,
                                        : QUEUE_TURN;
 }
 
+/* ---------------------------------------------------------------- all moves */
+
+static enum queue_verdict
+judge_move (const struct place_view *view, const struct queue *queue,
+            struct queue_move *move, const struct load *load)
+{
+  enum queue_verdict verdict = judge_purpose (view, queue, move);
+
+  if (verdict != QUEUE_READY)
+    return verdict;
+  move->runner = place_runner (move->volume, move->from);
+  if (move->kind == QUEUE_FOR_REBUILD)
+    return judge_rebuild (view, queue, move, load);
+  return move->kind == QUEUE_FOR_REBALANCE
+    ? judge_planned (view, queue, move, load)
+    : judge_command (view, move, load);
+}
+
 void
 queue_judge (const struct place_view *view, struct queue *queue)
 {
-  const struct queue_move all = judge_cluster (view, queue);
-  struct load load = { .senders = 0 };
+  struct load load = {};
 
   /* The move of a host that is away makes no progress, and causes no load. */
   view_foreach (volume, view)
     if (volume->target != NO_HOST &&
         find_absent (view, hosts_of (volume)) == NO_HOST)
       add_job (&load, volume->pool, hosts_of (volume));
-  for (size_t i = 0; i < queue->count; i++)
-    if (runs (view, &queue->moves[i]))
-      add_move (&load, &queue->moves[i]);
-  for (size_t i = 0; i < queue->count; i++) {
-    struct queue_move *move = &queue->moves[i];
-
-    move->verdict = runs (view, move)
-      ? QUEUE_RUNS
-      : judge_move (view, queue, move, &all, &load);
+  queue_foreach (move, queue) {
+    move->runner = runs (view, move) ? move->claimant : NO_HOST;
+    if (move->runner != NO_HOST)
+      add_move (&load, move);
+  }
+  queue_foreach (move, queue) {
+    move->verdict = runs (view, move) ? QUEUE_RUNS
+                                      : judge_move (view, queue, move, &load);
     if (move->verdict == QUEUE_READY)
       add_move (&load, move);
   }

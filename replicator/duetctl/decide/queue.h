@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * queue.h: decides which moves of the cluster's queue begin, wait or end.  The
- * function is pure; tests/unit/check-queue.c has its cases.
+ * queue.h: decides which moves of the cluster's jobs begin, wait or end, and
+ * which host runs them.  The function is pure; tests/unit/check-queue.c has its
+ * cases.
  */
 #ifndef DUET_DUETCTL_DECIDE_QUEUE_H
 #define DUET_DUETCTL_DECIDE_QUEUE_H
@@ -10,9 +11,19 @@
 
 enum { QUEUE_ATTEMPTS = 3 };
 
+/* The kinds of jobs.  The moves of an earlier kind go first. */
+enum queue_kind {
+  QUEUE_FOR_MOVE,
+  QUEUE_FOR_REMOVAL,
+  QUEUE_FOR_REBUILD,
+  QUEUE_FOR_REBALANCE,
+  QUEUE_KINDS
+};
+
 enum queue_verdict {
   QUEUE_READY,
   QUEUE_RUNS,
+  QUEUE_FILLS, /* the nodes fill the new copy */
   /* The move leaves the queue. */
   QUEUE_DONE,
   QUEUE_OBSOLETE,
@@ -21,6 +32,7 @@ enum queue_verdict {
   QUEUE_FAILED,
   /* The move waits. */
   QUEUE_PAUSED,
+  QUEUE_CANCELLED, /* a rebuild; it would otherwise be queued again */
   QUEUE_MAINTENANCE,
   QUEUE_REMOVAL,
   QUEUE_REBUILD,
@@ -37,24 +49,35 @@ enum queue_verdict {
   ((verdict) >= QUEUE_DONE && (verdict) <= QUEUE_FAILED)
 
 struct queue_move {
+  uint64_t job, number;
+  enum queue_kind kind;
+  bool is_paused, is_cancelled;      /* its job */
   const struct place_volume *volume; /* NULL: it was deleted */
-  int from, to;                      /* NO_HOST: that host was removed */
+  /* NO_HOST: that host was removed.  A volume with one copy has no "from". */
+  int from, to;
+  bool chooses;  /* it has no "to", and takes the best host when it begins */
+  bool gives_up; /* the copy on "from" need not be current */
   enum rebalance_reason reason;
   unsigned attempts; /* that have begun */
-  bool is_claimed;   /* by the host "from", which runs the move */
-
+  bool has_failed;   /* and is not tried again */
+  bool is_claimed;
+  int claimant;
   /* The result of queue_judge, and what the move waits for. */
   enum queue_verdict verdict;
+  int runner; /* of a move that is ready or runs */
   int awaited_host;
   const struct place_volume *awaited_volume;
 };
 
 struct queue {
-  struct queue_move *moves; /* in the order of the plan */
+  struct queue_move *moves; /* by kind, and then in the order of their jobs */
   size_t count;
-  bool is_paused;
-  bool has_rebuilds; /* rebuild-after= is not 0 */
+  uint64_t rebuild_after_ms; /* 0: never */
 };
+
+#define queue_foreach(one, queue)               \
+  for (struct queue_move *one = (queue)->moves; \
+       one < (queue)->moves + (queue)->count; one++)
 
 /* Sets the verdict of each move.  All that are QUEUE_READY may begin together.
  */

@@ -9,6 +9,7 @@
 #define DUET_DUETCTL_MIGRATE_H
 
 #include "duetctl/host/files.h"
+#include "duetctl/record/cluster-record.h"
 
 /* --------------------------------------------------------------- migrate.c */
 
@@ -39,5 +40,14 @@ bool old_pools_repair (bool is_new);
  * changes nothing and succeeds.
  */
 bool old_mirror_convert (const char *name);
+
+/* ------------------------------------------------------------- old-queue.c */
+
+/* Has RECORD a queue or a removal of release 0.8? */
+bool old_queue_exists (const struct cluster_record *record);
+/* Turns these into jobs, in a transaction.  No host may have that release any
+ * more.  Returns false if there were none.
+ */
+bool old_queue_convert (struct cluster_record *record);
 
 #endif /* DUET_DUETCTL_MIGRATE_H */

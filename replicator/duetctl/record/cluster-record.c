@@ -4,6 +4,8 @@
  */
 #include "cluster-record.h"
 
+#include "health/node-status.h"
+
 #define ALWAYS .always = true
 
 #define SELF maintenance_offset
@@ -25,7 +27,7 @@ SCHEMA_STRUCT (maintenance, OBJECT, FIELD_EXISTS (exists),
 #define SELF cluster_host
 static SCHEMA_STRUCT (cluster_host, OBJECT, FIELD_KEY (id),
                       FIELD (name, "name", ALWAYS),
-                      FIELD (is_leaving, "leaving"),
+                      FIELD (was_leaving, "leaving"),
                       FIELD (returned, "returned"), FIELD_UNKNOWN (unknown));
 SCHEMA_VECTOR (cluster_hosts, MAP, cluster_host);
 #undef SELF
@@ -80,7 +82,9 @@ SCHEMA_STRUCT (cluster_etcd_move, OBJECT, FIELD_EXISTS (exists),
 SCHEMA_STRUCT (queued_move, OBJECT, FIELD (number, "number", ALWAYS),
                FIELD (key, "key", ALWAYS), FIELD (from, "from", ALWAYS),
                FIELD (to, "to", ALWAYS), FIELD (bytes, "bytes", ALWAYS),
-               FIELD (reason, "reason", ALWAYS),
+               FIELD (reason, "reason", ALWAYS), FIELD (gives_up, "gives_up"),
+               FIELD (has_failed, "failed"), FIELD (runner, "runner"),
+               FIELD (retry_s, "retry_s"), FIELD_ADVICE (advice, "advice"),
                FIELD (attempts, "attempts", KNOWN_IF (was_claimed)),
                FIELD (error, "error", KNOWN_IF (was_claimed)),
                FIELD (began_s, "began_s", KNOWN_IF (was_claimed)),
@@ -90,26 +94,30 @@ SCHEMA_STRUCT (queued_move, OBJECT, FIELD (number, "number", ALWAYS),
 SCHEMA_VECTOR (queued_moves, LIST, queued_move);
 
 #define SELF failed_move
-static SCHEMA_STRUCT (failed_move, OBJECT, FIELD (volume, "volume", ALWAYS),
-                      FIELD (from, "from", ALWAYS), FIELD (to, "to", ALWAYS),
-                      FIELD (error, "error", ALWAYS), FIELD_UNKNOWN (unknown));
+SCHEMA_STRUCT (failed_move, OBJECT, FIELD (volume, "volume", ALWAYS),
+               FIELD (from, "from", ALWAYS), FIELD (to, "to", ALWAYS),
+               FIELD (error, "error", ALWAYS), FIELD_ADVICE (advice, "advice"),
+               FIELD_UNKNOWN (unknown));
 #undef SELF
 
 SCHEMA_VECTOR (failed_moves, LIST, failed_move);
 
-#define SELF cluster_queue
-SCHEMA_STRUCT (cluster_queue, OBJECT, FIELD_EXISTS (exists),
-               FIELD (id, "id", ALWAYS),
-               FIELD_OF (queued_moves, moves, "moves", ALWAYS),
-               FIELD_OF (failed_moves, failed, "failed", ALWAYS),
-               FIELD (done, "done", ALWAYS), FIELD (skipped, "skipped", ALWAYS),
-               FIELD (done_bytes, "done_bytes", ALWAYS),
-               FIELD (timed_bytes, "timed_bytes", ALWAYS),
-               FIELD (timed_ms, "timed_ms", ALWAYS),
-               FIELD (is_paused, "paused", ALWAYS),
-               FIELD (is_cancelled, "cancelled", ALWAYS),
-               FIELD_UNKNOWN (unknown));
+#define SELF cluster_job
+SCHEMA_STRUCT (
+  cluster_job, OBJECT, FIELD_EXISTS (exists), FIELD (id, "id", ALWAYS),
+  FIELD (kind, "kind"), FIELD_OF (strings, leaving, "leaving"),
+  FIELD (last_number, "last_number"), FIELD_OF (strings, steps, "steps"),
+  FIELD (step_count, "step_count"),
+  FIELD_OF (queued_moves, moves, "moves", ALWAYS),
+  FIELD_OF (failed_moves, failed, "failed", ALWAYS),
+  FIELD (done, "done", ALWAYS), FIELD (skipped, "skipped", ALWAYS),
+  FIELD (done_bytes, "done_bytes", ALWAYS),
+  FIELD (timed_bytes, "timed_bytes", ALWAYS),
+  FIELD (timed_ms, "timed_ms", ALWAYS), FIELD (is_paused, "paused", ALWAYS),
+  FIELD (is_cancelled, "cancelled", ALWAYS), FIELD_UNKNOWN (unknown));
 #undef SELF
+
+static SCHEMA_VECTOR (cluster_jobs, LIST, cluster_job);
 
 /* Release 0.8 can add a volume or a host only to an object that exists. */
 #define SELF cluster_record
@@ -123,7 +131,8 @@ SCHEMA_STRUCT (cluster_record, OBJECT, FIELD_EXISTS (exists),
                FIELD (next_number, "next_number"),
                FIELD_OF (counts, erased, "erased"), FIELD (is_frozen, "frozen"),
                FIELD_OF (maintenance, maintenance, "maintenance"),
-               FIELD_OF (cluster_queue, queue, "queue"),
+               FIELD_OF (cluster_jobs, jobs, "jobs"),
+               FIELD_OF (cluster_job, old_queue, "queue"),
                FIELD_UNKNOWN (unknown));
 #undef SELF
 
@@ -176,6 +185,80 @@ bool
 cluster_record_has_key (struct counts list, const char *key)
 {
   return vector_find (list, key, key) != NULL;
+}
+
+/* --------------------------------------------------------------------- jobs */
+
+struct cluster_job *
+cluster_record_job (const struct cluster_record *record, uint64_t id)
+{
+  vector_foreach (job, record->jobs)
+    if (job->id == id)
+      return job;
+  return NULL;
+}
+
+struct cluster_job *
+cluster_record_last_job (const struct cluster_record *record,
+                         enum queue_kind kind)
+{
+  for (size_t i = record->jobs.count; i-- > 0;)
+    if (cluster_record_kind (&record->jobs.at[i]) == kind)
+      return &record->jobs.at[i];
+  return NULL;
+}
+
+struct queued_move *
+cluster_record_move (const struct cluster_record *record, uint64_t job,
+                     uint64_t number)
+{
+  vector_foreach (one, record->jobs)
+    vector_foreach (move, one->moves)
+      if (one->id == job && move->number == number)
+        return move;
+  return NULL;
+}
+
+bool
+cluster_record_has_moves (const struct cluster_record *record)
+{
+  vector_foreach (job, record->jobs)
+    if (job->moves.count > 0)
+      return true;
+  return false;
+}
+
+bool
+cluster_record_is_leaving (const struct cluster_record *record,
+                           const char *host)
+{
+  vector_foreach (job, record->jobs)
+    if (lists_has_text (job->leaving, host))
+      return true;
+  return false;
+}
+
+static const char *const kinds[QUEUE_KINDS] = {
+  [QUEUE_FOR_MOVE] = "move",
+  [QUEUE_FOR_REMOVAL] = "removal",
+  [QUEUE_FOR_REBUILD] = "rebuild",
+  [QUEUE_FOR_REBALANCE] = "rebalance",
+};
+
+const char *
+cluster_record_kind_word (enum queue_kind kind)
+{
+  return kinds[kind];
+}
+
+enum queue_kind
+cluster_record_kind (const struct cluster_job *job)
+{
+  enum queue_kind kind = 0;
+
+  while (kind < QUEUE_KINDS && strcmp (job->kind, kinds[kind]) != 0)
+    kind++;
+  return kind;
 }
 
 static const char *const reasons[REBALANCE_REASONS] = {

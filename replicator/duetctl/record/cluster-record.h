@@ -11,7 +11,8 @@
 
 #include "base/lists.h"
 #include "conf/conf.h"
-#include "duetctl/decide/rebalance.h"
+#include "duetctl/decide/queue.h"
+#include "health/advice.h"
 
 /* The seconds that HOST adds to the times, because its clock differed. */
 struct maintenance_offset {
@@ -35,7 +36,7 @@ SCHEMA_DECLARE (maintenance);
 struct cluster_host {
   const char *id, *name;
   uint64_t returned; /* the revision that has ended its last maintenance */
-  bool is_leaving;
+  bool was_leaving;  /* see migrate/old-queue.c */
   const char *unknown;
 };
 
@@ -101,15 +102,20 @@ struct cluster_etcd_move {
   const char *unknown;
 };
 
+/* A copy of the volume KEY goes to another host.  See struct queue_move. */
 struct queued_move {
-  uint64_t number; /* in its plan */
-  char key[ID_TEXT], from[ID_TEXT], to[ID_TEXT];
+  uint64_t number;                               /* in its job */
+  char key[ID_TEXT], from[ID_TEXT], to[ID_TEXT]; /* each host may be "" */
   uint64_t bytes;
   const char *reason; /* see cluster_record_reason */
-  bool was_claimed;   /* the next three fields are stored */
+  bool gives_up, has_failed;
+  bool was_claimed; /* the next three fields are stored */
   uint64_t attempts;
-  const char *error; /* of the last attempt */
-  uint64_t began_s;  /* by the clock of "from"; 0: that host has no claim */
+  const char *error;     /* of the last attempt */
+  uint64_t began_s;      /* 0: no host has a claim */
+  char runner[ID_TEXT];  /* of the last attempt; the times are by its clock */
+  uint64_t retry_s;      /* the next attempt waits until then */
+  struct advice *advice; /* for the error */
   const char *unknown;
 };
 
@@ -118,21 +124,32 @@ VECTOR (queued_moves, struct queued_move);
 /* It has the names of the volume and the hosts. */
 struct failed_move {
   const char *volume, *from, *to, *error, *unknown;
+  struct advice *advice;
 };
 
 VECTOR (failed_moves, struct failed_move);
 
-struct cluster_queue {
+/* The moves that one command, or the loss of copies, has asked for. */
+struct cluster_job {
   bool exists;
-  uint64_t id;               /* the revision that has stored the plan */
+  uint64_t id;               /* the revision that has stored it */
+  const char *kind;          /* see cluster_record_kind */
+  struct strings leaving;    /* the hosts of a removal, until it has ended */
   struct queued_moves moves; /* that have not ended */
   struct failed_moves failed;
+  uint64_t last_number;   /* of its moves */
   uint64_t done, skipped; /* numbers of moves */
   uint64_t done_bytes;
   uint64_t timed_bytes, timed_ms; /* of the moves whose duration is known */
+  struct strings steps; /* the last ones that its moves have reported */
+  uint64_t step_count;  /* of all that they have reported */
   bool is_paused, is_cancelled;
   const char *unknown;
 };
+
+VECTOR (cluster_jobs, struct cluster_job);
+
+#define job_is_open(job) ((job)->moves.count + (job)->leaving.count > 0)
 
 struct cluster_record {
   bool exists;
@@ -144,11 +161,10 @@ struct cluster_record {
   struct counts erased; /* by volume: the revision of its deletion */
   struct cluster_etcd_move etcd_move;
   struct maintenance maintenance;
-  struct cluster_queue queue;
+  struct cluster_jobs jobs;     /* the oldest one first */
+  struct cluster_job old_queue; /* see migrate/old-queue.c */
   const char *unknown;
 };
-
-#define queue_is_active(record) ((record)->queue.moves.count > 0)
 
 SCHEMA_DECLARE (cluster_hosts);
 SCHEMA_DECLARE (cluster_next);
@@ -159,7 +175,8 @@ SCHEMA_DECLARE (cluster_etcd_move);
 SCHEMA_DECLARE (queued_move);
 SCHEMA_DECLARE (queued_moves);
 SCHEMA_DECLARE (failed_moves);
-SCHEMA_DECLARE (cluster_queue);
+SCHEMA_DECLARE (failed_move);
+SCHEMA_DECLARE (cluster_job);
 SCHEMA_DECLARE (cluster_record);
 
 /* If RECORD lacks the item, these two return one with empty texts.  Such an
@@ -184,6 +201,26 @@ bool cluster_record_has_key (struct counts list, const char *key);
 #define entry_since(entry, host) lists_get_count ((entry)->hosts, host)
 /* 0: the volume is not complete yet. */
 #define entry_id(entry)          strtoull ((entry)->id, NULL, 16)
+
+/* These return NULL if RECORD has no such job or move. */
+struct cluster_job *cluster_record_job (const struct cluster_record *record,
+                                        uint64_t id);
+struct cluster_job *
+cluster_record_last_job (const struct cluster_record *record,
+                         enum queue_kind kind);
+struct queued_move *cluster_record_move (const struct cluster_record *record,
+                                         uint64_t job, uint64_t number);
+/* Has any job a move that has not ended? */
+bool cluster_record_has_moves (const struct cluster_record *record);
+/* Does a job remove HOST? */
+bool cluster_record_is_leaving (const struct cluster_record *record,
+                                const char *host);
+
+/* Convert between the kind of a job and its word in the record and in --json.
+ * A job of a later release may have QUEUE_KINDS, and is left alone.
+ */
+const char *cluster_record_kind_word (enum queue_kind kind);
+enum queue_kind cluster_record_kind (const struct cluster_job *job);
 
 /* Convert between a reason and its word in the record and in --json. */
 const char *cluster_record_reason_word (enum rebalance_reason reason);

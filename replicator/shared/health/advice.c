@@ -68,6 +68,8 @@ static const struct {
                            "Move the guests of $ to other hosts first", NULL },
   [ADVICE_REBUILD] = { "rebuild", "To replace that copy, run",
                        "duetctl move $" },
+  [ADVICE_CANCEL_JOB] = { "cancel-job", "If that job is not wanted, run",
+                          "duetctl jobs cancel $" },
   [ADVICE_UPGRADE_ETCD] = { "upgrade-etcd",
                             "If a host has an older etcd than all members, "
                             "upgrade its system first",

@@ -100,3 +100,28 @@ const struct schema findings_schema = {
   .size = sizeof (struct findings),
   .codec = &(const struct schema_codec){ parse, render, clear },
 };
+
+static void
+parse_steps (void *advice, const json_t *steps)
+{
+  *(struct advice **) advice = parse_advice (steps);
+}
+
+static json_t *
+render_steps (const void *advice)
+{
+  return findings_json_advice (*(struct advice *const *) advice);
+}
+
+static void
+clear_steps (void *advice)
+{
+  advice_free (advice);
+}
+
+const struct schema findings_advice_schema = {
+  .kind = SCHEMA_CUSTOM,
+  .size = sizeof (struct advice *),
+  .codec = &(const struct schema_codec){ parse_steps, render_steps,
+                                         clear_steps },
+};

@@ -15,6 +15,14 @@
 
 SCHEMA_DECLARE (findings);
 
+/* A field for a "struct advice *". */
+extern const struct schema findings_advice_schema;
+#define FIELD_ADVICE(member, text)                         \
+  {                                                        \
+    .key = text, .offset = offsetof (struct SELF, member), \
+    .type = &findings_advice_schema                        \
+  }
+
 struct node_path {
   const char *address;
   bool is_tested, is_up, is_current;

@@ -335,6 +335,8 @@ try_volumes ()
   works delete renamed --data --yes
   needs_all_hosts rebalance --dry-run
   works rebalance status
+  works jobs
+  is_refused 1 'job 1 does not exist' jobs cancel 1
   for verb in pause resume cancel; do
     is_refused 1 'the queue has no moves' rebalance $verb
   done

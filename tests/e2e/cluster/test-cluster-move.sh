@@ -83,11 +83,16 @@ does alpha data 'write -P 2 0 16M'
 cp "$BUILD/tests/preload-eio.so" "$(root_of gamma)/root/"
 mkdir "$(root_of gamma)/var/lib/duet/data.img.bad"
 touch "$(root_of gamma)/var/lib/duet/data.img.bad/1000"
-on_machine gamma env LD_PRELOAD=/root/preload-eio.so \
-  EIO_FILE=/var/lib/duet/data.img duetctl move data --from=gamma --to=beta \
-  > "$dir/says" 2>&1 || fail "$(cat "$dir/says")"
+on_machine gamma sh -ec 'cd /run/systemd/system
+  mkdir duet-move@.service.d
+  printf "[Service]\nEnvironment=%s %s\n" LD_PRELOAD=/root/preload-eio.so \
+    EIO_FILE=/var/lib/duet/data.img > duet-move@.service.d/eio.conf
+  systemctl daemon-reload'
+succeeds gamma move data --from=gamma --to=beta
 said 'cannot be the source, because its files cannot be read'
 rm -r "$(root_of gamma)/var/lib/duet/data.img.bad"
+on_machine gamma sh -ec 'rm -r /run/systemd/system/duet-move@.service.d
+  systemctl daemon-reload'
 is_on data alpha,beta
 has_snapshots data small
 succeeds beta switchover data --to=this

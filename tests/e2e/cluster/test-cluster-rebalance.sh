@@ -72,9 +72,9 @@ echo 'The queue outlasts its command, and any host controls it'
 for name in "${all[@]}"; do
   touch "$(root_of "$name")/run/held"
   on_machine "$name" sh -ec 'cd /run/systemd/system
-    mkdir -p duet-rebalance.service.d
+    mkdir -p duet-move@.service.d
     printf "[Unit]\nConditionPathExists=!/run/held\n" \
-      > duet-rebalance.service.d/held.conf
+      > duet-move@.service.d/held.conf
     systemctl daemon-reload'
 done
 refused_at 4 'continues' gamma rebalance --yes --timeout=1

@@ -15,7 +15,11 @@ publish_for_hosts "$dir/duet/build/deb"
 upgrade_host alpha
 
 cut_power delta
-succeeds alpha host remove delta --force --yes
+wait_for 60 "duetctl_at alpha status two --json &&
+  jq -e '.state == \"solo\"' '$dir/says' > /dev/null || ! sleep 1"
+succeeds alpha host remove delta --yes
+said 'continue two with its current copy, and rebuild the other one'
+succeeds alpha wait insync two --timeout=120
 cut_power gamma
 succeeds beta host remove gamma --force --yes
 for name in alpha beta; do

@@ -4,6 +4,7 @@
 # from 0.8.  A guest writes on each host meanwhile, and sees no error.  While
 # the hosts have different releases, each has its health and a maintenance.  A
 # cluster also creates and deletes volumes then, and a pair refuses that.
+# A paused rebalance continues after the upgrade.
 # Afterwards, the copies are equal, and the volumes survive a power cut.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/upgrade-functions.sh
@@ -50,7 +51,7 @@ use_both_releases ()
   if [ ${#all[@]} -gt 2 ]; then
     use_commands alpha beta
     use_commands beta alpha
-    refused_at 1 'gamma has an older release of duet' \
+    refused_at 1 'beta has release 0.8' \
       alpha move alpha --from=alpha --to=gamma
     return
   fi
@@ -127,8 +128,17 @@ upgrade_cluster ()
   succeeds alpha create alpha 16M --to=alpha,beta
   succeeds alpha create beta 16M --to=alpha,gamma
   succeeds alpha create gamma 16M --to=beta,gamma
+  on_machine gamma systemctl mask -q --runtime duet-rebalance.service
+  refused_at 4 continues alpha rebalance --from=gamma --yes --timeout=1
+  succeeds alpha rebalance pause
   start_guests
   upgrade_all
+  wait_for 60 "duetctl_at beta jobs &&
+    grep -q 'rebalance: paused, 0 of 2' '$dir/says' || ! sleep 1" ||
+    fail "the queue of 0.8 has not become a job: $(cat "$dir/says")"
+  succeeds beta rebalance resume
+  succeeds beta rebalance status --wait --timeout=300
+  said 'finished, 2 of 2 moves are done'
 }
 
 build_older_packages 0.8
