@@ -64,7 +64,7 @@ describe_pair (void)
 }
 
 static void
-describe_machine (bool lists_copies)
+describe_machine (bool lists_copies, bool is_brief)
 {
   const struct host *host = running->host;
 
@@ -84,7 +84,7 @@ describe_machine (bool lists_copies)
   if (!lists_copies)
     return;
   AUTO (facts_copies, copies) = {};
-  CLEANUP_FREE char *text = facts_list_copies (&copies)
+  CLEANUP_FREE char *text = facts_list_copies (&copies, is_brief)
     ? schema_dump (AS (facts_copies, &copies))
     : NULL;
 
@@ -147,7 +147,7 @@ run_machine (char **words, char *input)
   if (is_word (words[0], "check_ports"))
     return check_ports (words[2]);
   if (is_word (words[0], "describe"))
-    describe_machine (words[1] != NULL);
+    describe_machine (words[1] != NULL, words[1] != NULL && words[2] != NULL);
   else if (is_word (words[0], "revoke"))
     revoke_logins (input);
   else if (is_word (words[0], "stop"))

@@ -5,10 +5,13 @@
  */
 #include "conf/server-command.h"
 #include "duetctl/host/left-files.h"
+#include "duetctl/host/unit-state.h"
 #include "queue.h"
 
-#define LINKS             "/etc/systemd/system/multi-user.target.wants/"
-#define link_of(unit)     files_text (LINKS "%s", unit)
+#define LINKS        "/etc/systemd/system/multi-user.target.wants/"
+#define SOCKET_LINKS "/etc/systemd/system/sockets.target.wants/"
+#define link_of(unit) \
+  files_text ("%s%s", strstr (unit, ".socket") ? SOCKET_LINKS : LINKS, unit)
 /* For the units that have no process in the model. */
 #define active_mark(unit) files_text ("/run/systemd/active/%s", unit)
 
@@ -223,14 +226,18 @@ systemctl_boot (struct process *process)
   return EXIT_OK;
 }
 
-/* Only for "systemctl show -P MainPID UNIT". */
-WRAP (char *, run_for_text, const char *const *words, const char *input UNUSED,
-      uint64_t limit_ms UNUSED)
+WRAP (struct counts, unit_state_main_pids, struct strings units)
 {
+  struct counts pids = {};
   char name[CONF_VOLUME];
-  const struct node *node = parse_node_unit (words[4], name)
-    ? node_find (running->host, name)
-    : NULL;
 
-  return format_text ("%ld\n", node != NULL ? (long) node->pid : 0);
+  vector_foreach (unit, units) {
+    const struct node *node = parse_node_unit (*unit, name)
+      ? node_find (running->host, name)
+      : NULL;
+
+    if (node != NULL)
+      lists_count (&pids, *unit, (uint64_t) node->pid);
+  }
+  return pids;
 }

@@ -69,6 +69,7 @@ struct apply {
   bool (*leave_etcd) (struct apply *apply, const char *name, uint64_t id,
                       bool *has_left);
   bool has_stopped_etcd;  /* the previous one, on all hosts */
+  bool has_empty_plan;    /* the preview has found no difference */
   bool has_stored_files;  /* on all hosts */
   struct apply_task task; /* that of an earlier command */
   char *new_key_name;
@@ -116,6 +117,8 @@ int apply_preview (struct apply *apply, const struct command_line *line);
 int apply_check_no_edits (struct apply *apply);
 /* Checks again, and makes the hosts match. */
 int apply_execute (struct apply *apply);
+/* The same without another check. */
+int apply_execute_checked (struct apply *apply);
 /* Calls change_hosts for apply->change, and then clears APPLY. */
 int apply_change (struct apply *apply, const struct command_line *line);
 void apply_clear (struct apply *apply);
@@ -254,13 +257,15 @@ bool new_etcd_leave_previous (struct apply *apply,
                               const struct apply_volume *volume,
                               bool *has_left);
 /* Reserves the keys of those volumes in NAMES that move to another etcd.  Call
- * this before pair.conf is stored.  This function and the next two return false
- * after printing an error.
+ * this before pair.conf is stored.  The functions that return a bool return
+ * false after printing an error.
  */
 bool new_etcd_reserve (const struct apply *apply, struct pairs names);
 /* Ends the reservation.  No node of the volume may use the previous etcd. */
 bool new_etcd_release (const struct apply *apply,
                        const struct apply_volume *volume);
+/* The same for each of NAMES, but ignores failures. */
+void new_etcd_release_each (const struct apply *apply, struct strings names);
 /* Waits until the nodes have written the keys of the volumes in NAMES.  Without
  * its key, a node cannot continue alone.
  */
@@ -277,7 +282,7 @@ bool step_run_all (struct apply *apply, struct step_request request);
 bool step_run_on_nodes (const char *via, const struct conf_node *peer,
                         struct step_request request);
 /* Replaces the surveys of all hosts, for VOLUME, or for all if it is NULL.
- * Returns false after printing an error.
+ * The hosts work at the same time.  Returns false after printing an error.
  */
 bool step_survey (struct apply *apply, const char *volume);
 /* In a cluster, ends the tasks of interrupted commands on the other hosts.

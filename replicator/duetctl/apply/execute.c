@@ -17,32 +17,31 @@
 #include "apply.h"
 #include "duetctl/output/waiting.h"
 
-/* Returns those of ALL that need work, because each costs a further survey.  An
- * interrupted command may have left the key of any other one reserved.
- */
+/* Returns those of ALL that need work, or else the others. */
 static struct strings
-choose_volumes (const struct apply *apply, struct pairs all)
+choose_volumes (const struct apply *apply, struct pairs all, bool need_work)
 {
   struct strings names = {};
 
-  vector_foreach (one, all) {
-    struct apply_volume volume = survey_find_nodes (apply, one->key);
-
-    if (converge_is_needed (apply, one->key))
+  vector_foreach (one, all)
+    if (converge_is_needed (apply, one->key) == need_work)
       lists_add_text (&names, "%s", one->key);
-    else
-      new_etcd_release (apply, &volume);
-  }
   return names;
 }
 
-/* Returns false after printing an error. */
+/* Converges those of ALL that need work, because each costs a further survey.
+ * Sets *HAS_WORKED if there are any.  Returns false after printing an error.
+ */
 static bool
-converge_volumes (struct apply *apply, struct pairs all)
+converge_volumes (struct apply *apply, struct pairs all, bool *has_worked)
 {
-  AUTO (strings, names) = choose_volumes (apply, all);
+  AUTO (strings, names) = choose_volumes (apply, all, true);
+  AUTO (strings, others) = choose_volumes (apply, all, false);
   size_t count = names.count, number = 0, done = 0;
 
+  *has_worked = count > 0;
+  /* An interrupted command may have left their keys reserved. */
+  new_etcd_release_each (apply, others);
   vector_foreach (name, names) {
     enum converge_result result;
 
@@ -65,8 +64,8 @@ converge_volumes (struct apply *apply, struct pairs all)
 
 /* Stores the shared files, and converges the volumes in NAMES.  Other commands
  * may create or rename volumes meanwhile.  These are converged too, and added
- * to NAMES.  The gate is closed before and after a successful call.  Returns
- * false after printing an error.
+ * to NAMES.  The gate is closed before the call.  While the keys change, it is
+ * closed after a successful call too.  Returns false after printing an error.
  */
 static bool
 converge_all (struct apply *apply, struct pairs *names)
@@ -84,9 +83,14 @@ converge_all (struct apply *apply, struct pairs *names)
   apply->has_stored_files = true;
   pairs_set (&next, names);
   do {
+    bool has_worked;
+
     change_allow_volume_commands (apply->change);
-    if (!converge_volumes (apply, next))
+    if (!converge_volumes (apply, next, &has_worked))
       return false;
+    /* All volumes match, and each later one gets the stored files. */
+    if (!has_worked && apply->key_name == NULL && !apply->changes_witness)
+      return true;
 
     int status = change_block_volume_commands (apply->change);
 
@@ -227,8 +231,12 @@ apply_execute (struct apply *apply)
 {
   int status = apply_check (apply);
 
-  if (status != EXIT_OK)
-    return status;
+  return status == EXIT_OK ? apply_execute_checked (apply) : status;
+}
+
+int
+apply_execute_checked (struct apply *apply)
+{
   /* A host that was restored meanwhile lacks the earlier steps. */
   if (apply->change->request.is_cluster &&
       !lock_check (&apply->change->pair_lock))

@@ -161,16 +161,26 @@ step_answer (struct step_request *request)
   return EXIT_OK;
 }
 
+static struct request_call
+start_call (const struct apply *apply, const struct apply_host *host,
+            const struct step_request *request)
+{
+  if (host == apply->hosts)
+    return (struct request_call){};
+  return request_start (apply->peer_via, host->node, request->step,
+                        AS (step_request, request));
+}
+
+/* Returns the answer to the CALL of start_call.  This host works only now. */
 static struct surveyed_host
-ask_host (struct apply *apply, const struct apply_host *host,
-          const struct step_request *request)
+end_call (struct apply *apply, const struct apply_host *host,
+          const struct step_request *request, struct request_call *call)
 {
   struct step_reply reply = {};
 
   if (host == apply->hosts)
     return ask_here (request);
-  if (!request_ask (apply->peer_via, host->node, request->step,
-                    AS (step_request, request), AS (step_reply, &reply))) {
+  if (!request_end (call, AS (step_reply, &reply))) {
     apply->peer_is_lost = true;
     complain ("%s does not answer \"duetctl apply\".  Check that it runs, and "
               "that it has the same version of duet.",
@@ -185,7 +195,8 @@ bool
 step_run (struct apply *apply, const struct apply_host *host,
           struct step_request request)
 {
-  AUTO (surveyed_host, answer) = ask_host (apply, host, &request);
+  struct request_call call = start_call (apply, host, &request);
+  AUTO (surveyed_host, answer) = end_call (apply, host, &request, &call);
 
   return answer.exists;
 }
@@ -233,17 +244,28 @@ step_survey (struct apply *apply, const char *volume)
     .setting = apply->setting,
     .etcd_moves = etcd_moves,
   };
+  struct request_call calls[HOSTS_MAX] = {};
+  bool good = true;
 
+  for (size_t i = 0; i < apply->host_count; i++)
+    if (!apply->hosts[i].is_bare)
+      calls[i] = start_call (apply, &apply->hosts[i], &request);
   for (size_t i = 0; i < apply->host_count; i++) {
     struct apply_host *host = &apply->hosts[i];
 
+    /* The first failure decides the exit status. */
+    if (!good) {
+      AUTO (step_reply, ignored) = {};
+
+      request_end (&calls[i], AS (step_reply, &ignored));
+      continue;
+    }
     surveyed_host_clear (&host->survey);
     host->survey = host->is_bare
       ? (struct surveyed_host){ .exists = true,
                                 .node = lists_copy_text (host->node->name) }
-      : ask_host (apply, host, &request);
-    if (!host->survey.exists)
-      return false;
+      : end_call (apply, host, &request, &calls[i]);
+    good = host->survey.exists;
   }
-  return true;
+  return good;
 }

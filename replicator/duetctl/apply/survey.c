@@ -10,6 +10,7 @@
 #include "arbiter/arbiter.h"
 #include "conf/inherit.h"
 #include "conf/server-command.h"
+#include "duetctl/host/files.h"
 #include "duetctl/host/unit-state.h"
 #include "duetctl/volume/create.h"
 
@@ -22,9 +23,16 @@ struct wanted {
   struct flags changed_files;
   const char *setting; /* for the surveyed volume, or NULL */
   bool etcd_moves;     /* the command tests the next etcd itself */
+  struct counts pids;  /* of the nodes and proxies, by unit */
 };
 
 /* -------------------------------------------------------------- processes */
+
+static long
+pid_of (const struct wanted *wanted, const char *unit)
+{
+  return (long) lists_get_count (wanted->pids, unit);
+}
 
 /* Adds a WORD of a command line to SETTINGS, if it is a setting that can need a
  * restart.  PREVIOUS is the word before it.
@@ -177,7 +185,7 @@ describe (const struct wanted *wanted, const char *name,
     : proxy->error;
   CLEANUP_FREE char *file = volume_file (name, conf);
   CLEANUP_FREE char *control = volume_control (name, conf);
-  long pid = units_main_pid ("duet", name);
+  long pid = pid_of (wanted, NODE_UNIT (name));
   char id[ID_TEXT] = "", why[POOL_WHY];
   bool has_copy;
   struct surveyed_volume entry = {};
@@ -197,7 +205,7 @@ describe (const struct wanted *wanted, const char *name,
       .has_copy = has_copy,
       .runs = pid != 0 && units_are_enabled (name),
       .node = node_differences (node, pid, psk, control),
-      .proxy = differences (proxy, units_main_pid ("duetproxy", name)),
+      .proxy = differences (proxy, pid_of (wanted, PROXY_UNIT (name))),
       .has_old_keys = pid != 0 && has_old_keys (wanted, conf, control),
       .status = ask_status_quietly (control),
     };
@@ -393,28 +401,46 @@ describe_proxy (const struct wanted *wanted, const struct volume *volume,
     return false;
   struct command *proxy = server_command_new (conf, volume->name, true);
   AUTO (flags, changes) = differences (
-    proxy, units_main_pid ("duetproxy", volume->name));
+    proxy, pid_of (wanted, PROXY_UNIT (volume->name)));
 
   flags_put (proxies, volume->name, changes.count > 0);
   server_command_free (proxy);
   return true;
 }
 
-/* Adds the volume ONLY to SURVEY, or all volumes if it is NULL. */
 static bool
-describe_volumes (const struct wanted *wanted, const char *only,
-                  struct surveyed_host *survey)
+is_chosen (const char *name, const char *only)
 {
-  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  return strcmp (name, PAIR_NAME) != 0 &&
+    (only == NULL || strcmp (only, name) == 0);
+}
 
-  if (!volumes_list (&volumes))
-    return false;
-  for (size_t i = 0; i < volumes.count; i++) {
-    const char *one = volumes.list[i].name;
+static struct counts
+find_processes (const struct volumes *volumes, const char *only)
+{
+  AUTO (strings, units) = {};
 
-    if (strcmp (one, PAIR_NAME) != 0 &&
-        (only == NULL || strcmp (only, one) == 0) &&
-        !describe_proxy (wanted, &volumes.list[i], &survey->proxies))
+  for (size_t i = 0; i < volumes->count; i++) {
+    const char *name = volumes->list[i].name;
+
+    if (!is_chosen (name, only))
+      continue;
+    lists_add_text (&units, "%s", NODE_UNIT (name));
+    lists_add_text (&units, "%s", PROXY_UNIT (name));
+  }
+  return unit_state_main_pids (units);
+}
+
+/* Adds the volume ONLY to SURVEY, or all VOLUMES if it is NULL. */
+static void
+describe_volumes (const struct wanted *wanted, const struct volumes *volumes,
+                  const char *only, struct surveyed_host *survey)
+{
+  for (size_t i = 0; i < volumes->count; i++) {
+    const char *one = volumes->list[i].name;
+
+    if (is_chosen (one, only) &&
+        !describe_proxy (wanted, &volumes->list[i], &survey->proxies))
       vector_add (&survey->volumes, describe_volume (wanted, one));
   }
   /* A volume that is deleted only here must not be copied back. */
@@ -431,7 +457,6 @@ describe_volumes (const struct wanted *wanted, const char *only,
     else
       vector_add (&survey->volumes, entry);
   }
-  return true;
 }
 
 /* ------------------------------------------------------------------- host */
@@ -514,17 +539,14 @@ changed_files (struct pairs files)
 
 /* The files that change get their mode when they are written. */
 static bool
-can_services_read (const struct volume_conf *pair, struct flags changed)
+can_services_read (const struct volume_conf *pair,
+                   const struct volumes *volumes, struct flags changed)
 {
-  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   bool good = conf_access_check (pair, changed);
-  complain_silence (true);
 
-  volumes_list (&volumes);
-  complain_silence (false);
-  for (size_t i = 0; good && i < volumes.count; i++)
-    good = volumes.list[i].conf == NULL ||
-      conf_access_check (volumes.list[i].conf, changed);
+  for (size_t i = 0; good && i < volumes->count; i++)
+    good = volumes->list[i].conf == NULL ||
+      conf_access_check (volumes->list[i].conf, changed);
   return good;
 }
 
@@ -536,18 +558,25 @@ survey_host (const struct step_request *request)
   const char *text = lists_get (request->files, path);
   CLEANUP_CONF struct volume_conf *pair = edit_parse (text != NULL ? text
                                                                    : "-");
-  struct wanted wanted = { pair, text, survey.files, request->setting,
-                           request->etcd_moves };
+  struct wanted wanted = { .pair = pair,
+                           .pair_text = text,
+                           .changed_files = survey.files,
+                           .setting = request->setting,
+                           .etcd_moves = request->etcd_moves };
   const struct conf_node *node = pair != NULL ? check_host (&wanted) : NULL;
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
 
-  if (node != NULL && can_services_read (pair, survey.files)) {
+  if (node != NULL && volumes_list (&volumes) &&
+      can_services_read (pair, &volumes, survey.files)) {
     AUTO (apply_task, task) = apply_read_task (TASK_APPLY);
+    AUTO (counts, pids) = find_processes (&volumes, request->volume);
 
     survey.node = lists_copy_text (node->name);
     survey.is_applying = task.exists;
     survey.key_name = lists_copy_text (task.key_name);
-    survey.exists = survey.is_surveyed = describe_volumes (
-      &wanted, request->volume, &survey);
+    survey.exists = survey.is_surveyed = true;
+    wanted.pids = pids;
+    describe_volumes (&wanted, &volumes, request->volume, &survey);
   }
   if (!survey.exists)
     surveyed_host_clear (&survey);

@@ -60,11 +60,21 @@ begin (struct change *change, struct change_lock *lock)
   return status == EXIT_OK ? change->hooks->load (change) : status;
 }
 
+/* The decision to retire a host needs the state of each node. */
+static bool
+has_former (const struct change *change)
+{
+  for (size_t i = 0; i < change->facts.count; i++)
+    if (change->facts.machines[i].role == ROLE_FORMER)
+      return true;
+  return false;
+}
+
 static int
 survey_and_plan (struct change *change)
 {
   decide_free (&change->plan);
-  if (!facts_survey (change))
+  if (!facts_survey (change, change->is_brief && !has_former (change)))
     return EXIT_REFUSED;
   decide (&change->facts, &change->request, &change->plan);
   return change->plan.refusal == REFUSAL_NONE ? EXIT_OK
@@ -327,7 +337,7 @@ check (struct change *change, uint64_t volume)
   run_set_timeout (0);
   waiting_set_step ("checking the result on each host");
   decide_free (&change->plan);
-  if (!facts_survey (change))
+  if (!facts_survey (change, true))
     return EXIT_REFUSED;
   decide_check (&change->facts, &change->request, volume, &change->plan);
   if (change->plan.refusal != REFUSAL_NONE)
@@ -538,7 +548,7 @@ adopt_record (struct change *change, const struct record_file *file)
   const struct machine *self = &change->facts.machines[0];
   int status;
 
-  if (!facts_survey (change))
+  if (!facts_survey (change, false))
     return EXIT_REFUSED;
   if (!record_parse (file, &change->plan.record))
     return fail_with (EXIT_REFUSED,
@@ -658,6 +668,7 @@ change_volumes (const struct change_work *work)
                  .is_local = work->via == NULL },
     .hooks = &hooks,
     .context = &job,
+    .is_brief = true,
   };
   bool needs_ids;
   int status;

@@ -62,6 +62,7 @@ struct change {
   void *context;
   bool only_checks; /* the command ends after the preview */
   bool is_optional; /* the command does not wait for locks */
+  bool is_brief;    /* no hook reads is_ready or is_connected of a copy */
   bool is_second;   /* the same command has finished another change before */
 
   struct remote_target targets[MACHINES_MAX];
@@ -120,9 +121,9 @@ int change_volumes (const struct change_work *work);
 /* ------------------------------------------------------------------ facts.c */
 
 /* Surveys all machines of CHANGE again.  Returns false after printing an error
- * if this machine has failed.
+ * if this machine has failed.  IS_BRIEF is as for facts_list_copies.
  */
-bool facts_survey (struct change *change);
+bool facts_survey (struct change *change, bool is_brief);
 void facts_free (struct change *change);
 /* Revokes root's login at the witness DESTINATION, for the retired hosts that
  * have the present witness's key.  Returns false after printing an error.
@@ -156,10 +157,11 @@ struct facts_copy {
 VECTOR (facts_copies, struct facts_copy);
 SCHEMA_DECLARE (facts_copies);
 
-/* Adds the pair's volumes on this host to COPIES.  Returns false after printing
- * an error.
+/* Adds the pair's volumes on this host to COPIES.  With IS_BRIEF, one connected
+ * node is enough, and the other copies have only their metadata.  Returns false
+ * after printing an error.
  */
-bool facts_list_copies (struct facts_copies *copies);
+bool facts_list_copies (struct facts_copies *copies, bool is_brief);
 
 /* ------------------------------------------------------------------- lock.c */
 

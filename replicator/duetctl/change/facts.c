@@ -55,8 +55,47 @@ static SCHEMA_STRUCT (facts_copy, OBJECT, FIELD_INLINE (volume_row, row),
 #undef SELF
 SCHEMA_VECTOR (facts_copies, LIST, facts_copy);
 
+static bool
+is_listed (const struct volume *volume, const struct volume_conf *pair)
+{
+  return facts_is_of_pair (volume->conf, pair) &&
+    !conf_is_elsewhere (volume->conf);
+}
+
+/* Returns a row for each of VOLUMES, but asks only the first node of the pair.
+ * If that one is not connected, asks all.
+ */
+static struct volume_rows
+ask_one_node (const struct volumes *volumes, const struct volume_conf *pair,
+              struct pool_results probes)
+{
+  struct volume_rows rows = {};
+  size_t first = 0;
+
+  while (first < volumes->count && !is_listed (&volumes->list[first], pair))
+    first++;
+  if (first + 1 >= volumes->count)
+    return rows_ask (volumes, probes, -1);
+  CLEANUP_ROWS struct volume_rows one = rows_ask (
+    &(struct volumes){ .list = &volumes->list[first], .count = 1 }, probes, -1);
+
+  if (!one.at[0].status.state.is_connected)
+    return rows_ask (volumes, probes, -1);
+  for (size_t i = 0; i < volumes->count; i++)
+    if (i == first) {
+      vector_add (&rows, one.at[0]);
+      one.at[0] = (struct volume_row){};
+    }
+    else
+      vector_add (
+        &rows,
+        (struct volume_row){ .name = lists_copy_text (volumes->list[i].name),
+                             .status = node_status_none () });
+  return rows;
+}
+
 bool
-facts_list_copies (struct facts_copies *copies)
+facts_list_copies (struct facts_copies *copies, bool is_brief)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
@@ -64,7 +103,9 @@ facts_list_copies (struct facts_copies *copies)
   if (!volumes_list (&volumes))
     return false;
   AUTO (pool_results, probes) = pool_state_load ();
-  CLEANUP_ROWS struct volume_rows rows = rows_ask (&volumes, probes, -1);
+  CLEANUP_ROWS struct volume_rows rows = is_brief
+    ? ask_one_node (&volumes, pair, probes)
+    : rows_ask (&volumes, probes, -1);
 
   vector_foreach (row, rows) {
     const struct volume *volume = &volumes.list[row - rows.at];
@@ -72,8 +113,7 @@ facts_list_copies (struct facts_copies *copies)
     struct facts_copy copy = {};
     struct gen_record meta;
 
-    if (!facts_is_of_pair (volume->conf, pair) ||
-        conf_is_elsewhere (volume->conf))
+    if (!is_listed (volume, pair))
       continue;
     /* The timer surveys this host too, and must not wait for a disk. */
     if (file != NULL &&
@@ -342,7 +382,7 @@ runs_witness (const struct change *change, const struct facts_answer *answer)
 }
 
 static void
-read_answer (struct change *change, size_t i)
+read_answer (struct change *change, size_t i, bool is_brief)
 {
   struct machine *machine = &change->facts.machines[i];
   struct facts_answer *answer = change->answers[i];
@@ -366,7 +406,7 @@ read_answer (struct change *change, size_t i)
   record_parse (&answer->record, &machine->record);
   read_nodes (answer, machine);
   read_logins (answer, machine);
-  machine->knows_copies = i == 0 ? facts_list_copies (&answer->copies)
+  machine->knows_copies = i == 0 ? facts_list_copies (&answer->copies, is_brief)
                                  : first_line (answer, "copies")[0] == '[' &&
       parse_lines (answer, "copies", AS (facts_copies, &answer->copies));
   read_copies (answer, machine);
@@ -397,38 +437,54 @@ forget_answer (struct change *change, size_t i)
   };
 }
 
+/* Returns the words of a request as one text.  The caller frees it. */
+static char *
+join_request (enum request_id id)
+{
+  char *text = NULL;
+
+  for (const char *const *word = request_words (id, NO_STRUCT); *word != NULL;
+       word++)
+    format_append (&text, "%s ", *word);
+  return text;
+}
+
 static struct run_capture
-start_survey (const struct change *change, size_t i)
+start_survey (const struct change *change, size_t i, bool is_brief)
 {
   const struct remote_target *target = &change->targets[i];
-  const char *words[8] = { "describe" };
+  CLEANUP_FREE char *brief = join_request (REQ_BRIEF_COPIES);
+  CLEANUP_FREE char *full = join_request (REQ_COPIES);
+  const char *words[4] = { "describe" };
+  size_t count = 1;
 
   if (change->is_lost[i] ||
       (target->node != NULL &&
        remote_reach (target->via, target->node) != PEER_READY))
     return (struct run_capture){ .child = 0 };
-  const char *const *listing = request_words (REQ_COPIES, NO_STRUCT);
-
-  for (size_t n = 0; i > 0 && listing[n] != NULL; n++)
-    words[1 + n] = listing[n];
+  if (i > 0 && is_brief)
+    words[count++] = brief;
+  /* Release 0.8 knows only this request. */
+  if (i > 0)
+    words[count++] = full;
   return remote_script_start (target, script, words, DESCRIBE_MS);
 }
 
 bool
-facts_survey (struct change *change)
+facts_survey (struct change *change, bool is_brief)
 {
   struct run_capture scripts[MACHINES_MAX];
 
   facts_free (change);
   for (size_t i = 0; i < change->facts.count; i++)
-    scripts[i] = start_survey (change, i);
+    scripts[i] = start_survey (change, i, is_brief);
   for (size_t i = 0; i < change->facts.count; i++) {
     CLEANUP_FREE char *output = remote_script_end (scripts[i]);
 
     change->is_lost[i] = output == NULL;
     if (output != NULL) {
       change->answers[i] = split_lines (output);
-      read_answer (change, i);
+      read_answer (change, i, is_brief);
     }
   }
   return change->facts.machines[0].knows_copies ||

@@ -69,14 +69,15 @@ describe_logins ()
       $logins
 }
 
-# describe [WORD...]: prints the lines that facts.c reads.  With these words,
-# duetctl lists the copies.
+# describe [REQUEST...]: prints the lines that facts.c reads.  The first REQUEST
+# that duetctl knows lists the copies.  Each one has several words.
 describe ()
 {
-  local id bound boot file
+  local id bound boot file request
   # The nodes are asked meanwhile.
+  # shellcheck disable=SC2086
   exec 3< <(exec 2> /dev/null < /dev/null
-    (($# == 0)) || duetctl "$@")
+    for request; do echo '{}' | duetctl $request && break; done)
   echo "name ${DUET_NODE:-$HOSTNAME}"
   # A clone differs in the first, and a container in the second.
   read -r boot < /proc/sys/kernel/random/boot_id

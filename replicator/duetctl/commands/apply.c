@@ -31,7 +31,9 @@ apply_preview (struct apply *apply, const struct command_line *line)
       !change_check_ports (apply->change, apply->pair, PORTS_S))
     return EXIT_REFUSED;
   any = plan_show_retired (apply->change);
-  if ((plan_show (apply) || any) && !is_given (line, OPTION_YES) &&
+  any |= plan_show (apply);
+  apply->has_empty_plan = !any && apply->hosts[0].survey.files.count == 0;
+  if (any && !is_given (line, OPTION_YES) &&
       !terminal_agree ("Apply this plan?"))
     return EXIT_REFUSED;
   plan_add_single_copies (apply, &apply->confirmed);
@@ -43,8 +45,14 @@ apply_preview (struct apply *apply, const struct command_line *line)
 static int
 execute (struct change *change, size_t machine)
 {
+  struct apply *apply = change->context;
+
   (void) machine;
-  return apply_execute (change->context);
+  /* Nobody was asked, so the survey is fresh.  A volume that was created since
+   * has got the right settings, because all hosts have them.
+   */
+  return apply->has_empty_plan ? apply_execute_checked (apply)
+                               : apply_execute (apply);
 }
 
 /* Is TEXT, which may be NULL, the present pair.conf? */
@@ -209,7 +217,9 @@ run_apply (const struct command_line *line)
   static const struct change_hooks hooks = { load_command,
                                              preview,
                                              { [STEP_WORK] = execute } };
-  struct change change = { .request.kind = REQUEST_APPLY, .hooks = &hooks };
+  struct change change = { .request.kind = REQUEST_APPLY,
+                           .hooks = &hooks,
+                           .is_brief = true };
   struct apply apply = { .change = &change, .leave_etcd = etcd_move_key };
   int status;
 

@@ -156,12 +156,24 @@ list_show_json (const struct overview *overview, const struct volumes *volumes,
   }
 }
 
-int
-answer_copies (struct request *)
+static int
+reply_copies (bool is_brief)
 {
   AUTO (facts_copies, copies) = {};
 
-  return facts_list_copies (&copies)
+  return facts_list_copies (&copies, is_brief)
     ? answers_reply (AS (facts_copies, &copies))
     : EXIT_REFUSED;
+}
+
+int
+answer_copies (struct request *)
+{
+  return reply_copies (false);
+}
+
+int
+answer_brief_copies (struct request *)
+{
+  return reply_copies (true);
 }

@@ -124,7 +124,9 @@ run_set (const struct command_line *line)
   static const struct change_hooks hooks = { load,
                                              preview,
                                              { [STEP_WORK] = execute } };
-  struct change change = { .request.kind = REQUEST_APPLY, .hooks = &hooks };
+  struct change change = { .request.kind = REQUEST_APPLY,
+                           .hooks = &hooks,
+                           .is_brief = true };
   struct apply apply = { .change = &change, .leave_etcd = etcd_move_key };
 
   if (line->setting == NULL)

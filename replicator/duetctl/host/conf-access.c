@@ -14,13 +14,36 @@
 
 enum { GROUPS_MAX = 256 };
 
+struct groups {
+  gid_t at[GROUPS_MAX];
+  int count;
+};
+
+/* USER is always the same.  The name service needs a millisecond to find its
+ * groups, and each volume has several files.
+ */
+static const struct groups *
+groups_of (const struct passwd *user)
+{
+  static struct groups groups;
+
+  if (groups.count == 0) {
+    groups.count = GROUPS_MAX;
+    if (getgrouplist (user->pw_name, user->pw_gid, groups.at, &groups.count) ==
+        -1)
+      groups.count = GROUPS_MAX;
+  }
+  return &groups;
+}
+
 static bool
 is_denied (const struct passwd *user, const char *path)
 {
+  const struct groups *its = groups_of (user);
   gid_t groups[GROUPS_MAX];
   int count = getgroups (GROUPS_MAX, groups);
 
-  if (count == -1 || initgroups (user->pw_name, user->pw_gid) == -1)
+  if (count == -1 || setgroups ((size_t) its->count, its->at) == -1)
     return false;
   setfsgid (user->pw_gid);
   setfsuid (user->pw_uid);

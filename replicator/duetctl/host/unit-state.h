@@ -7,6 +7,10 @@
 
 #include "base/lists.h"
 
+/* Returns the main process id of each service in UNITS, by its name.  A service
+ * that does not run has 0.  Starts no program, so it suits any number of units.
+ */
+struct counts unit_state_main_pids (struct strings units);
 /* Returns the words of the command line of the process PID.  The list is empty
  * if there is no such process.
  */

@@ -16,6 +16,7 @@
 #include "metadata.h"
 #include "pool.h"
 #include "unit-log.h"
+#include "unit-state.h"
 
 #define UNIT_FOLDER "/etc/systemd/system"
 #define RELOAD_FILE "/run/duet-reload"
@@ -124,27 +125,27 @@ enable_instances (const char *node, const char *socket)
   run_program (WORDS ("systemctl", verb, "--quiet", \
                       "--job-mode=ignore-dependencies", __VA_ARGS__))
 
+/* Reads the links, because "systemctl is-enabled" costs milliseconds a unit. */
+bool
+units_are_enabled (const char *name)
+{
+  return files_exists (files_text (NODES_UNIT_LINK ("%s"), name)) &&
+    files_exists (files_text (UNIT_FOLDER "/sockets.target.wants/%s",
+                              SOCKET_UNIT (name)));
+}
+
 /* Enables and starts both units.  "duetctl finish" retries as long as the peer
  * is away, and each enable_instances causes a reload of systemd.  So enabled
- * units are only started.  The node's link spares a new volume the queries.
+ * units are only started.
  */
 static bool
 enable_and_start (const char *name)
 {
   const char *node = NODE_UNIT (name), *socket = SOCKET_UNIT (name);
-  bool enabled = files_exists (files_text (NODES_UNIT_LINK ("%s"), name)) &&
-      units_is_enabled (socket)
-    ? sync_links ()
-    : enable_instances (node, socket);
+  bool enabled = units_are_enabled (name) ? sync_links ()
+                                          : enable_instances (node, socket);
 
   return enabled && run_job ("start", socket, node) == 0;
-}
-
-bool
-units_are_enabled (const char *name)
-{
-  return units_is_enabled (NODE_UNIT (name)) &&
-    units_is_enabled (SOCKET_UNIT (name));
 }
 
 /* With --quiet, systemctl does not report a job that fails. */
@@ -230,11 +231,12 @@ units_is_shutdown (void)
 long
 units_main_pid (const char *program, const char *name)
 {
-  const char *unit = files_text ("%s@%s.service", program, name);
-  CLEANUP_FREE char *answer = run_for_text (
-    WORDS ("systemctl", "show", "-P", "MainPID", unit), "", 0);
+  AUTO (strings, units) = {};
 
-  return answer != NULL ? strtol (answer, NULL, 10) : 0;
+  lists_add_text (&units, "%s@%s.service", program, name);
+  AUTO (counts, pids) = unit_state_main_pids (units);
+
+  return (long) lists_get_count (pids, units.at[0]);
 }
 
 /* Is the pool of the volume NAME full?  Sets FOLDER to its folder. */

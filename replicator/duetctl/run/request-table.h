@@ -29,6 +29,7 @@ ROW (PING, "ping", SILENT, request, answer_ping, NULL)
 /* The state of a host. */
 ROW (HEALTH, "health", QUERY, request, answer_health, "health --second")
 ROW (COPIES, "copies", QUERY, request, answer_copies, "list --json --second")
+ROW (BRIEF_COPIES, "brief-copies", QUERY, request, answer_brief_copies, NULL)
 ROW (CLIENTS, "clients", QUERY, request_subject, answer_clients,
      "clients NAME --second --json")
 ROW (LOAD, "load", STREAM, request, answer_load, NULL)
