@@ -68,10 +68,11 @@ bool volume_is_on_peer (const char *via, const struct conf_node *peer,
 
 /* ----------------------------------------------------------------- guests.c */
 
-#define GUESTS_FOLDERS "/etc/pve/nodes/*/{qemu-server,lxc}"
+#define GUESTS_FOLDERS  "/etc/pve/nodes/*/{qemu-server,lxc}"
+#define GUESTS_STORAGES "/etc/pve/storage.cfg"
 
 struct guest_disk {
-  const char *name;
+  const char *name, *pool;
   uint64_t guest; /* that uses it */
 };
 

@@ -99,6 +99,17 @@ printf 'name: a\033[2Jb\302\233c\n' \
   > "$(root_of alpha)/etc/pve/nodes/alpha/qemu-server/100.conf"
 succeeds alpha top
 said '^vm-100-disk-0  *100 a?\[2Jb??c '
+
+echo "Only a disk in the storage of the volume's pool names its guest"
+guests=$(root_of alpha)/etc/pve/nodes/alpha/qemu-server
+printf '%b\n' 'duet: shop' 'zfspool: local' '\tpool tank' 'duet: slow' \
+  '\tpool slow' > "$(root_of alpha)/etc/pve/storage.cfg"
+printf '%s\n' 'name: other' 'scsi0: local:vm-100-disk-0' \
+  'scsi1: slow:vm-100-disk-0' >> "$guests/100.conf"
+printf '%s\n' 'name: user' 'scsi0: file=shop:vm-100-disk-0,size=1G' \
+  > "$guests/101.conf"
+succeeds alpha top
+said '^vm-100-disk-0  *101 user '
 rm -r "$(root_of alpha)/etc/pve"
 
 echo 'A cluster'
