@@ -314,6 +314,7 @@ int run_loop_detach (const struct command_line *line);
 int run_proxy_attach (const struct command_line *line);
 int run_proxy_detach (const struct command_line *line);
 int run_detach_all (const struct command_line *line);
+int run_detach_from (const struct command_line *line);
 
 int run_mirror_list (const struct command_line *line);
 int run_mirror_states (const struct command_line *line);

@@ -28,9 +28,7 @@ use constant {
     RECONNECT => 60, # seconds that a running machine waits for its proxy
     LOCK => 60, # seconds that a task waits for the cluster's lock
     CREATE => 25, # seconds for a new volume; that lock expires after 60
-    SSH_COMMAND => 150, # seconds, as in time-limits.h
-    SSH_LOCKED => 25, # the same, under the cluster's lock
-    SILENT => 300, # the same; a proxy waits as long as no node serves
+    SILENT => 300, # as in time-limits.h; a proxy waits while no node serves
     SECTOR => 512,
     ALL_POOLS => '*',
     RECORDS => '/etc/pve/duet-alone.', # and the name of a host
@@ -177,20 +175,18 @@ sub belongs_to($vmid, $host) {
     return $guest && $guest->{node} eq $host;
 }
 
-# The cluster stores ssh host keys by node name.  Calls share a connection.  A
-# host that has left the cluster counts as switched off, because another machine
-# may have its address by now.  The limits are those of time-limits.h.
-sub peer_ssh($host) {
-    return ('ssh',
-        @{ PVE::SSHInfo::ssh_info_to_ssh_opts({ name => $host }) },
-        '-oHostName=' . (peer_member($host)
-            ? PVE::Cluster::remote_node_ip($host) : NOWHERE),
+# Tells duetctl how to reach the other host of a pair.  The cluster stores ssh
+# host keys by node name.  The commands of a task share a connection.  A host
+# that has left the cluster counts as switched off, because another machine may
+# have its address by now.  The limits are those of time-limits.h.
+sub peer_via() {
+    return () if is_cluster();
+    return '--peer-via=' . join(' ', 'ssh',
+        @{ PVE::SSHInfo::ssh_info_to_ssh_opts({ name => peer() }) },
+        '-oHostName=' . (peer_member(peer())
+            ? PVE::Cluster::remote_node_ip(peer()) : NOWHERE),
         qw(-oControlMaster=auto -oControlPath=/run/duet-ssh-%C),
         qw(-oControlPersist=5 -oServerAliveInterval=3 -oServerAliveCountMax=2));
-}
-
-sub peer_via() {
-    return is_cluster() ? () : '--peer-via=' . join(' ', peer_ssh(peer()));
 }
 
 sub via_if_online() {
@@ -245,15 +241,16 @@ sub refresh_records(@volumes) {
 
 # -------------------------------------------------------------------- devices
 
-# Returns the NBD device of VOLUME, or undef.  Only the kernel knows that
-# reliably, because udev updates the symlinks in /dev/duet later.
+sub clients_here($volume) {
+    return duetctl_json('clients', $volume, '--peer-via=none')->[0];
+}
+
+# Returns the NBD device of VOLUME, or undef.  Only the other host may have the
+# volume, after an interrupted task.
 sub nbd_device($volume) {
-    for my $path (glob('/sys/block/nbd*/backend')) {
-        open(my $backend, '<', $path) or next;
-        next if (<$backend> // '') ne "duet/$volume\n";
-        return "/dev/$1" if $path =~ m!/(nbd\d+)/!;
-    }
-    return undef;
+    return undef if !defined(pool_with($volume));
+    my ($device) = (clients_here($volume)->{device} // '') =~ /^(.+)$/;
+    return $device; # untainted
 }
 
 # Waits for the unit, as Proxmox VE may map the volume again.
@@ -263,31 +260,13 @@ sub detach_nbd($volume) {
     systemctl('stop', "duet-attach\@$volume.service");
 }
 
-# Runs shell COMMANDS on the other hosts that are online, and ignores failures.
-sub try_on_peer(@commands) {
-    my $hung = $ENV{DUET_HUNG_HOSTS};
-    my $limit = $hung ? SSH_LOCKED : SSH_COMMAND;
-    for my $host (grep { is_online($_) } others()) {
-        my ($note) = $hung ? "$hung/$host" =~ /^(.*)$/ : (); # untainted
-        next if $note && -e $note;
-        my $end = time() + $limit;
-        eval {
-            run_command([peer_ssh($host), '-oConnectTimeout=5', "root\@$host",
-                join('; ', @commands)], noerr => 1, timeout => $limit,
-                outfunc => sub {}, errfunc => sub {});
-        };
-        PVE::Tools::file_set_contents($note, '') if $note && time() >= $end;
-    }
-}
-
 # vzdump, "pct mount" and other tasks on a stopped container leave its devices
 # attached.  These count as clients of the volume.  This function removes them
-# from the other host.  A device that is in use stays, and so the caller's next
-# command is refused.
-sub detach_on_peer($volume) {
-    try_on_peer("duetctl detach $volume && systemctl stop "
-        . "--job-mode=ignore-dependencies duet-attach\@$volume.service",
-        map { "duetctl detach $_ $volume" } qw(--loop --snapshots));
+# from the other hosts, and ignores failures.  A device that is in use stays,
+# and so the caller's next command is refused.
+sub detach_on_peer($volume, @options) {
+    my $hosts = join(',', grep { is_online($_) } others()) or return;
+    eval { duetctl('detach', "--from=$hosts", $volume, @options, peer_via()) };
 }
 
 # ---------------------------------------------------------------------- names
@@ -313,6 +292,7 @@ sub content_of($path) {
 }
 
 # Returns the pool of the volume NAME, or undef if this host does not know it.
+# Proxmox VE asks for the path of each disk often, so this starts no duetctl.
 sub pool_with($name) {
     my $text = content_of("/etc/duet/$name.conf") // return undef;
     return $text =~ /^\h*in-pool\h*=\h*["']?([\w.-]+)/mi ? $1 : 'default';
@@ -485,25 +465,14 @@ sub alloc_image($class, $storeid, $scfg, $vmid, $format, $name, $kib, @) {
     return parse($name)->{name};
 }
 
-# Proxmox VE checks only the clones that this host has.  The other host may have
-# created one alone, and then has a record of it.
-sub check_no_clones($base) {
-    for my $file (glob(RECORDS . '*')) {
-        open(my $records, '<', $file) or next;
-        die "$base has the linked clone $_, which this host has not received "
-            . "yet.  Start the other host first.\n"
-            for grep { !-e "/etc/duet/$_.conf" }
-            map { /^(\S+\.\Q$base\E)\s/ } <$records>;
-    }
-}
-
+# Proxmox VE checks only the clones that this host has.  With the records,
+# duetctl also finds those that the other host has created alone.
 sub free_image($class, $storeid, $scfg, $volname, @) {
     check_pool($scfg, $volname);
-    check_no_clones(volume($scfg, $volname)) if parse($volname)->{is_base};
     $class->deactivate_volume($storeid, $scfg, $volname);
     detach_on_peer(volume($scfg, $volname));
     duetctl('delete', volume($scfg, $volname), qw(--data --yes --if-unused),
-        other_host(disk($scfg, $volname)), peer_via());
+        other_host(disk($scfg, $volname)), '--records=' . RECORDS, peer_via());
     refresh_records(volume($scfg, $volname));
     return undef;
 }
@@ -591,10 +560,9 @@ sub follow_cache_mode($disk, $status) {
     my @drives = grep { !/^(rootfs|mp\d+):/ }
         map { $_->[-1] } values %{ drives_of($disk) } or return;
     my $wants = all { /[,\h]cache=(writeback|unsafe)\b/ } @drives;
-    my $is_for_all = (content_of('/etc/duet/pair.conf') // '')
-        =~ /^\h*write-back\h*=\h*["']?yes/mi;
-    return if $is_for_all || !$wants == !$status->{write_back};
+    return if !$wants == !$status->{write_back};
     eval {
+        return 1 if duetctl('set') =~ /^write-back=yes$/mi; # for all volumes
         die "its copies are not in sync\n"
             if ($status->{state} // '') !~ /^(primary|backup)$/;
         duetctl('set', $disk->{volume}, 'write-back=' . ($wants ? 'yes' : ''),
@@ -733,8 +701,7 @@ sub resize_drive($disk, $node, $size) {
         @{ qmp($disk, 'query-block') };
     wait_until(sub {
         read_in_qemu($disk, $node);
-        my $hosts = duetctl_json('clients', $disk->{volume}, '--peer-via=none');
-        return $hosts->[0]->{proxy_connections} && eval {
+        return clients_here($disk->{volume})->{proxy_connections} && eval {
             qmp($disk, 'block_resize', %$drive{device}, size => int($size));
         };
     }) or die $@, "Guest $disk->{guest} does not see the new size of "
@@ -794,7 +761,7 @@ sub volume_snapshot($class, $scfg, $storeid, $volname, $snap, @) {
 sub volume_snapshot_delete($class, $scfg, $storeid, $volname, $snap, @) {
     # vzdump leaves the snapshot of a container mapped.
     $class->unmap_volume($storeid, $scfg, $volname, $snap);
-    try_on_peer('duetctl detach --snapshots ' . volume($scfg, $volname));
+    detach_on_peer(volume($scfg, $volname), '--snapshots');
     duetctl('snapshot', 'delete', $snap, volume($scfg, $volname),
         via_if_online());
     return undef;

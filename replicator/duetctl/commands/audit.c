@@ -49,7 +49,8 @@ is_routine (const struct command_line *line)
     if (is_given (line, options[i]))
       return true;
   return remote_is_called () || line->command->run == run_finish ||
-    line->command->run == run_detach_all;
+    line->command->run == run_detach_all ||
+    line->command->run == run_detach_from;
 }
 
 bool

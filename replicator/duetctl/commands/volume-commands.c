@@ -7,6 +7,7 @@
 
 #include "duetctl/change/change.h"
 #include "duetctl/commands.h"
+#include "duetctl/pair/pair.h"
 #include "duetctl/volume/image.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/cluster/cluster.h"
@@ -121,6 +122,9 @@ run_delete (const struct command_line *line)
 
   if (is_strict && is_given (line, OPTION_FORCE))
     return fail_with (EXIT_USAGE, "give --force or --if-unused, but not both.");
+  if (is_given (line, OPTION_RECORDS) &&
+      !records_check_clones (line->options[OPTION_RECORDS], request.name))
+    return EXIT_REFUSED;
   request.if_unused = !is_given (line, OPTION_FORCE) &&
     !take_is_abandoned (request.name, line->options[OPTION_OTHER_HOST]);
   request.is_fenced |= !is_strict;

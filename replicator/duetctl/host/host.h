@@ -202,6 +202,10 @@ struct driver;
 
 /* Returns false after printing an error. */
 bool nbd_device_open_driver (struct driver *driver);
+/* Returns the device of VOLUME, which the caller frees, or NULL.  Asks the
+ * kernel, because udev updates the symlinks in /dev/duet later.
+ */
+char *nbd_device_path (const char *volume);
 /* Checks that the device of VOLUME, if there is one, was not detached by force.
  * Returns false after printing an error.
  */

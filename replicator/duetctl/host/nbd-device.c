@@ -30,6 +30,17 @@ nbd_device_open_driver (struct driver *driver)
   return status == 0;
 }
 
+char *
+nbd_device_path (const char *volume)
+{
+  char name[ATTACHMENT_NAME];
+
+  attachment_name (volume, name);
+  int index = device_find (DEVICES, name);
+
+  return index != DEVICE_NONE ? format_text ("/dev/nbd%d", index) : NULL;
+}
+
 /* After a forced detach, a device keeps its name until its last close.  It may
  * even belong to a deleted volume of the same name.
  */

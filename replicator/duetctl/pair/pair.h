@@ -15,6 +15,10 @@ bool records_read (const char *prefix, const char *host, struct pairs *records);
 /* Stores RECORD, or deletes the volume's record if RECORD is "". */
 int records_set (const char *prefix, const char *host, const char *volume,
                  const char *record);
+/* A host that has created a linked clone alone has a record of it.  Returns
+ * false after printing an error if this host lacks such a clone of TEMPLATE.
+ */
+bool records_check_clones (const char *prefix, const char *template);
 
 /* Makes VOLUME usable on this host.  Sets *RESULT to what --json prints, unless
  * RESULT is NULL.

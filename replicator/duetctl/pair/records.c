@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "base/fileio.h"
+#include "duetctl/host/files.h"
 #include "pair.h"
 
 bool
@@ -52,4 +53,26 @@ records_set (const char *prefix, const char *host, const char *volume,
   complain ("%s: %s cannot be updated: %s.  Check the cluster's quorum.",
             volume, path, strerror (errno));
   return EXIT_REFUSED;
+}
+
+bool
+records_check_clones (const char *prefix, const char *template)
+{
+  AUTO (strings, paths) = files_glob (files_text ("%s*", prefix));
+
+  vector_foreach (path, paths) {
+    AUTO (pairs, records) = {};
+
+    records_read (*path, "", &records);
+    vector_foreach (one, records) {
+      const char *base = names_template (one->key);
+
+      if (base != NULL && strcmp (base, template) == 0 && !is_volume (one->key))
+        return fail_with (false,
+                          "%s has the linked clone %s, which this host has not "
+                          "received yet.  Start the other host first.",
+                          template, one->key);
+    }
+  }
+  return true;
 }

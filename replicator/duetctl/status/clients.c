@@ -85,7 +85,8 @@ static SCHEMA_STRUCT (
   FIELD (to_node, "node_connections", KNOWN_IF (knows_node), .or_null = true),
   FIELD_OF (strings, names, "node_clients", KNOWN_IF (knows_node),
             .or_null = true),
-  FIELD (holder, "holder", .keeps_null = true, .or_null = true));
+  FIELD (holder, "holder", .keeps_null = true, .or_null = true),
+  FIELD (device, "device", .keeps_null = true));
 #undef SELF
 SCHEMA_VECTOR (clients, LIST, clients_of_host);
 
@@ -98,6 +99,7 @@ add_this_host (struct clients *clients, const struct client_query *query)
   struct clients_of_host host = {
     .host = lists_copy_text (me != -1 ? query->conf->nodes[me].name : name),
     .holder = node.holder.exists ? lists_copy_text (node.holder.host) : NULL,
+    .device = nbd_device_path (query->volume),
     .to_proxy = clients_count_here (query->volume),
     .to_node = node.state.connections,
     .knows_proxy = true,

@@ -26,6 +26,7 @@ bool clients_exist_here (const char *volume);
 struct clients_of_host {
   const char *host;
   const char *holder;         /* may be NULL */
+  const char *device;         /* /dev/nbdN, or NULL */
   uint64_t to_proxy, to_node; /* connections */
   struct strings names;       /* of the node's clients */
   bool knows_proxy, knows_node;

@@ -42,7 +42,6 @@ enum {
   /* Proxmox VE's storage lock expires after 60 seconds. */
   LIMIT_SSH_PLUGIN_PROBES = 2,
   LIMIT_SSH_PLUGIN_INTERVAL_S = 3,
-  LIMIT_SSH_PLUGIN_CONNECT_S = 5,
   LIMIT_SSH_LOCKED_MS = 25000, /* for a command under that lock */
   LIMIT_SSH_CONNECT_S = 10,
   LIMIT_SSH_LOGIN_MS = 10000,    /* with a query */

@@ -318,6 +318,8 @@ try_clients ()
   works release data
   works detach --proxy data
   works detach --all data
+  works detach --from="$(printf '%s\n' "${up[@]}" | grep -vx -m 1 "$at")" data
+  is_refused 2 'has no host' detach --from=nobody data
   restore_roles
 }
 

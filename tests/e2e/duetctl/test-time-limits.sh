@@ -16,9 +16,6 @@ has ()
 has duet-proxmox ConnectTimeout= SSH_CONNECT_S
 has duet-proxmox ServerAliveInterval= SSH_INTERVAL_S
 has duet-proxmox ServerAliveCountMax= SSH_PROBES
-has DuetPlugin.pm ConnectTimeout= SSH_PLUGIN_CONNECT_S
 has DuetPlugin.pm ServerAliveInterval= SSH_PLUGIN_INTERVAL_S
 has DuetPlugin.pm ServerAliveCountMax= SSH_PLUGIN_PROBES
-has DuetPlugin.pm 'SSH_COMMAND => ' SSH_COMMAND_MS 1000
-has DuetPlugin.pm 'SSH_LOCKED => ' SSH_LOCKED_MS 1000
 has DuetPlugin.pm 'SILENT => ' SILENT_MS 1000

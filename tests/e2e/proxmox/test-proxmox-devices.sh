@@ -32,6 +32,16 @@ belongs 100 alpha
 on_machine alpha sh -c "mkdir /dev/duet && ln -s ../null /dev/duet/$disk"
 does alpha deactivate_volume shop conf $disk
 
+# The kernel names the NBD device of a volume.
+on_machine alpha sh -ec "mount -t tmpfs none /sys/block
+  mkdir /sys/block/nbd2 /sys/block/nbd3
+  echo duet/${disk}0 > /sys/block/nbd2/backend
+  echo duet/$disk > /sys/block/nbd3/backend"
+found=$(on_machine alpha perl -T -e '$ENV{PATH} = "/usr/bin"; use PVE::Storage;
+  print PVE::Storage::Custom::DuetPlugin::nbd_device("'$disk'")')
+[ "$found" = /dev/nbd3 ] || fail "the device is '$found'"
+on_machine alpha umount /sys/block
+
 leave_device
 on_machine alpha mkfs.ext4 -q "$device"
 does alpha volume_snapshot conf shop $disk first

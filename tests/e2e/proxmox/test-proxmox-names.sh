@@ -56,6 +56,14 @@ returns "[\"$clone\"]" \
 format=qcow2 in_slow beta $clone 'read -P 3 0 1M'
 slow_lists "[\"slow:base-110-disk-0\",\"slow:$clone\"]"
 
+# A template stays if the other host has created a linked clone alone.
+echo vm-112-disk-0.base-110-disk-0 > "$pve/duet-alone.beta"
+refuses 'linked clone vm-112-disk-0.base-110-disk-0, which' \
+  alpha free_image shop conf base-110-disk-0
+echo vm-112-disk-0.base-110-disk-0.in-slow > "$pve/duet-alone.beta"
+does alpha free_image shop conf base-110-disk-0
+rm "$pve/duet-alone.beta"
+
 # A snapshot from before a resize.
 disk=vm-9999-pvc-1
 does alpha alloc_image shop conf 9999 raw $disk 4096

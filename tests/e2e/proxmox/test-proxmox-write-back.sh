@@ -26,6 +26,12 @@ starts_with ,cache=writeback,size=16M true
 has_status beta $disk .write_back
 starts_with ,cache=writeback true
 starts_with ,cache=none false
+
+# A setting for all volumes stays.
+on_machine alpha duetctl set write-back=yes --yes
+starts_with ,cache=none true
+on_machine alpha duetctl set write-back= --yes
+
 on_machine beta systemctl stop "duet@$disk"
 warning='write-back stays as it is'
 printf 'scsi0: shop:%s,cache=writeback\n' $disk \
