@@ -877,6 +877,8 @@ static const struct {
   DRILL (cancel_removal),
   DRILL (repeat_failed_removal),
   DRILL (remove_host_in_maintenance),
+  DRILL (pause_after_queued_rebuild),
+  DRILL (remove_two_hosts),
   DRILL (cancel_rebuild),
   DRILL (lose_both_hosts_during_move),
   DRILL (lose_commit_of_move),

@@ -462,6 +462,54 @@ repeat_failed_removal (struct node *node)
   command_expect_success (command_start (removal->host, removal->job->line));
 }
 
+/* The copy is outdated at the command, catches up, and is then paused. */
+void
+pause_after_queued_rebuild (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *host = node->host, *other = node->peer->host;
+
+  command_expect_success (command (host, "pause %s", volume->name));
+  process_sleep (SECOND);
+  struct host *outdated = node_find_server (volume->key)->host == host ? other
+                                                                       : host;
+
+  holds_units = true;
+  require (command_await (command (host, "move %s --from=%s", volume->name,
+                                   outdated->name)) == EXIT_TIMEOUT,
+           "status: move does not say that its job waits");
+  command_expect_success (command (host, "resume %s", volume->name));
+  process_sleep (60 * SECOND);
+  command_expect_success (command (outdated, "pause %s", volume->name));
+  process_sleep (20 * SECOND);
+  holds_units = false;
+  process_sleep (60 * SECOND);
+  require (has_copy (volume, outdated), "queue: a job ends a later pause");
+  command_expect_success (command (outdated, "resume %s", volume->name));
+  expect_copy (volume, outdated, false);
+}
+
+/* The first removal neither holds the second one back, nor is cancelled. */
+void
+remove_two_hosts (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *first = node->host, *desk = node->peer->host;
+
+  if (world.host_count == HOSTS_MAX)
+    return;
+  struct host *second = admin_spare_host ();
+
+  command_expect_success (
+    command (desk, "host add root@%s --yes", second->name));
+  first->is_unwanted = second->is_unwanted = holds_units = true;
+  command_await (command (desk, "host remove %s --yes", first->name));
+  command_expect_success (command (desk, "host remove %s --yes", second->name));
+  require (queue_is_leaving (first), "queue: a removal cancels another one");
+  holds_units = false;
+  expect_copy (volume, first, false);
+}
+
 /* A new machine may get its name. */
 void
 remove_host_in_maintenance (struct node *node)
@@ -491,6 +539,14 @@ cancel_rebuild (struct node *node)
   holds_units = false;
   process_sleep (200 * SECOND);
   require (has_copy (volume, lost), "queue: a cancelled rebuild begins");
+  if (pick (2)) {
+    command_expect_success (
+      command (source, "host remove %s --force --yes", lost->name));
+    process_sleep (100 * SECOND);
+    require (json_object_size (entry_hosts (entry_of (volume))) == 2,
+             "unattended: a cancellation outlasts its host");
+    return;
+  }
   struct process *health = process_start (source, program_duetctl,
                                           WORDS ("duetctl", "health"));
 

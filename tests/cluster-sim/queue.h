@@ -60,6 +60,8 @@ void cancel_job_of_move (struct node *node);
 void cancel_removal (struct node *node);
 void repeat_failed_removal (struct node *node);
 void remove_host_in_maintenance (struct node *node);
+void pause_after_queued_rebuild (struct node *node);
+void remove_two_hosts (struct node *node);
 void cancel_rebuild (struct node *node);
 void rebalance_without_its_host (struct node *node);
 void rebalance_after_wait (struct node *node);

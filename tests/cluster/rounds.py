@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Each round begins with a healthy cluster, and ends with all hosts up.  No
 round destroys the last copy of any content.  A guest's host keeps its power."""
+import re
 import time
 from typing import Callable, List, Optional, Tuple
 
@@ -164,6 +165,8 @@ def interrupted_move(scene: Scene, volume: Volume) -> None:
     scene.pause(15)
     bring_back(scene)
     scene.finish(move)
+    scene.wait_for(lambda: "the job of the move does not end" if re.search(
+        "move: (running|waiting)", at.run("duetctl jobs")) else "", 2)
 
 
 def move_with_bad_sectors(scene: Scene, volume: Volume) -> None:

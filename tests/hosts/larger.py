@@ -199,6 +199,9 @@ def interrupted_move(world: LargerWorld, guest: Guest) -> None:
         with outage(world, victim):
             time.sleep(world.random.uniform(0, 15))
         command.result()
+    # The job goes on if the command has ended without it.
+    world.run(world.any_host(victim), "while duetctl jobs | "
+              "grep -Eq 'move: (running|waiting)'; do sleep 2; done")
 
 
 def interrupted_rebuild(world: LargerWorld, guest: Guest) -> None:

@@ -265,6 +265,9 @@ START_TEST (a_removal_runs_one_move_at_a_time)
   add_move (3, 4, 5, 1);
   moves[0].kind = moves[1].kind = QUEUE_FOR_REMOVAL;
   expect (1, QUEUE_TURN);
+  moves[1].job++;
+  expect (1, QUEUE_READY);
+  moves[1].job--;
   view.hosts[1].is_up = FACT_NO;
   expect (1, QUEUE_READY);
 }
@@ -331,6 +334,20 @@ START_TEST (no_waiting_move_holds_back_a_rebuild)
   volumes[0].target = 2;
   expect (0, QUEUE_HOST_AWAY);
   expect (1, QUEUE_READY);
+  /* That host reports, but its disk hangs. */
+  view.hosts[0].is_up = FACT_YES;
+  expect (0, QUEUE_RUNS);
+  expect (1, QUEUE_READY);
+}
+END_TEST
+
+START_TEST (a_rebalance_does_not_wait_for_a_cancelled_rebuild)
+{
+  add_move (4, 5, 6, 1);
+  lose_copy (0, QUEUE_FOR_REBUILD);
+  expect (1, QUEUE_REBUILD);
+  moves[0].is_cancelled = true;
+  expect (1, QUEUE_READY);
 }
 END_TEST
 
@@ -375,6 +392,7 @@ main (void)
   tcase_add_test (verdicts, a_rebuild_lasts_while_the_copy_is_lost);
   tcase_add_test (verdicts, a_host_takes_part_in_two_rebuilds);
   tcase_add_test (verdicts, no_waiting_move_holds_back_a_rebuild);
+  tcase_add_test (verdicts, a_rebalance_does_not_wait_for_a_cancelled_rebuild);
   tcase_add_test (verdicts, hints_need_a_clear_case);
   suite_add_tcase (suite, verdicts);
 

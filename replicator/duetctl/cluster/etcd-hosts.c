@@ -119,12 +119,14 @@ list_hosts (const struct apply *apply, struct cluster_hosts *hosts)
     cluster_record_add_host (hosts, record->hosts[i].id, record->hosts[i].name);
 }
 
-/* A maintenance ends with its host, because a new one may get the name. */
+/* "host repair" cancels each removal, but "host remove" leaves the others
+ * alone.  A maintenance ends with its host, because a new one may get the name.
+ */
 static void
 replace_hosts (const struct apply *apply, struct cluster_record *record)
 {
   list_hosts (apply, &record->hosts);
-  queue_edit_end_removals (record);
+  queue_edit_follow_hosts (record, apply->change->request.leaving.count == 0);
   vector_foreach (host, record->hosts)
     if (names_is_host (host->name, record->maintenance.host))
       return;

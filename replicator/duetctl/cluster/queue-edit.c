@@ -39,6 +39,17 @@ find_move (const struct cluster_job *job, const struct queued_move *move)
   return NULL;
 }
 
+static bool
+has_same_aim (const struct cluster_job *job, const struct addition *addition)
+{
+  if (addition->kind == QUEUE_FOR_MOVE)
+    return find_move (job, addition->moves.at) != NULL;
+  vector_foreach (host, addition->leaving)
+    if (lists_has_text (job->leaving, *host))
+      return true;
+  return addition->kind != QUEUE_FOR_REMOVAL;
+}
+
 static struct cluster_job *
 find_same_job (const struct cluster_record *record,
                const struct addition *addition)
@@ -46,8 +57,7 @@ find_same_job (const struct cluster_record *record,
   vector_foreach (job, record->jobs)
     if (job_is_open (job) && !job->is_cancelled &&
         cluster_record_kind (job) == addition->kind &&
-        (addition->kind != QUEUE_FOR_MOVE ||
-         find_move (job, addition->moves.at) != NULL))
+        has_same_aim (job, addition))
       return job;
   return NULL;
 }
@@ -212,18 +222,46 @@ queue_edit_cancel (struct cluster *cluster, uint64_t id,
                          &(struct job_change){ id, .moves = moves });
 }
 
+/* ------------------------------------------------------- a change of hosts */
+
+static void
+follow_removal (const struct cluster_record *record, struct cluster_job *job,
+                bool cancels)
+{
+  for (size_t i = job->leaving.count; i-- > 0;)
+    if (!cluster_record_has_host (record, job->leaving.at[i])) {
+      free ((char *) job->leaving.at[i]);
+      vector_remove (&job->leaving, i);
+    }
+  if (job->leaving.count > 0 && cancels)
+    cancel_job (job);
+}
+
+/* If a copy has left with its host, the timer queues its rebuild anew. */
+static void
+skip_removed_copies (const struct cluster_record *record,
+                     struct cluster_job *job)
+{
+  for (size_t i = job->moves.count; i-- > 0;) {
+    struct queued_move *move = &job->moves.at[i];
+
+    if (move->from[0] == '\0' || cluster_record_has_host (record, move->from))
+      continue;
+    queued_move_clear (move);
+    vector_remove (&job->moves, i);
+    job->skipped++;
+  }
+}
+
 void
-queue_edit_end_removals (struct cluster_record *record)
+queue_edit_follow_hosts (struct cluster_record *record, bool cancels_removals)
 {
   vector_foreach (job, record->jobs) {
-    bool stays = false;
+    enum queue_kind kind = cluster_record_kind (job);
 
-    if (job->leaving.count == 0)
-      continue;
-    vector_foreach (host, job->leaving)
-      stays |= cluster_record_has_host (record, *host);
-    cancel_job (job);
-    job->is_cancelled = stays;
+    if (kind == QUEUE_FOR_REMOVAL || kind == QUEUE_FOR_REBUILD)
+      skip_removed_copies (record, job);
+    follow_removal (record, job, cancels_removals);
   }
 }
 
@@ -312,6 +350,10 @@ remove_ended (struct cluster *cluster, void *argument)
   queue_foreach (move, &queue)
     if (queue_has_ended (move->verdict)) {
       remove_move (cluster, move, &pruning->events);
+      has_changed = true;
+    }
+    else if (queue_has_caught_up (move)) {
+      queue_stored (cluster, move)->gives_up = false;
       has_changed = true;
     }
   return has_changed;

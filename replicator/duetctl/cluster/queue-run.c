@@ -36,14 +36,14 @@ queue_run_start (struct cluster *cluster)
 }
 
 static bool
-has_ended_move (struct cluster *cluster)
+needs_pruning (struct cluster *cluster)
 {
   if (!cluster_record_has_moves (&cluster->record))
     return false;
   CLEANUP_QUEUE struct queue queue = queue_view_judge (cluster);
 
   queue_foreach (move, &queue)
-    if (queue_has_ended (move->verdict))
+    if (queue_has_ended (move->verdict) || queue_has_caught_up (move))
       return true;
   return false;
 }
@@ -69,7 +69,7 @@ void
 queue_run_watch (struct cluster *cluster)
 {
   if (!cluster->record.is_frozen &&
-      (may_convert (cluster) || has_ended_move (cluster)))
+      (may_convert (cluster) || needs_pruning (cluster)))
     queue_edit_prune (cluster, convert, NULL);
   queue_run_start (cluster);
 }

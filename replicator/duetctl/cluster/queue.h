@@ -95,8 +95,9 @@ bool queue_edit_pause (struct cluster *cluster, uint64_t id, bool pauses);
 bool queue_edit_cancel (struct cluster *cluster, uint64_t id,
                         struct queued_moves *moves);
 
-/* For a change of hosts: ends each removal, after RECORD has got its hosts. */
-void queue_edit_end_removals (struct cluster_record *record);
+/* For a change of hosts: ends the jobs for the hosts that RECORD has lost. */
+void queue_edit_follow_hosts (struct cluster_record *record,
+                              bool cancels_removals);
 
 /* Calls EDIT like cluster_update, and removes the moves that have ended, in one
  * transaction.  EDIT may be NULL.

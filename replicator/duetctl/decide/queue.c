@@ -102,6 +102,9 @@ awaits_copy (const struct place_view *view, const struct queue *queue,
     return false;
   if (volume->hosts[1] != NO_HOST && volume->alone_ms == 0)
     return true;
+  queue_foreach (move, queue)
+    if (move->volume == volume && move->is_cancelled)
+      return false;
   return (queue->rebuild_after_ms != 0 || volume->hosts[1] == NO_HOST) &&
     place_choose (view, volume) != NO_HOST;
 }
@@ -166,8 +169,12 @@ is_volume_taken (const struct place_view *view, const struct queue *queue,
     if (other->volume == move->volume &&
         (other->verdict == QUEUE_READY || move->kind == QUEUE_FOR_REBALANCE))
       return true;
+  /* The host of an outdated copy may hang in its move, and still report. */
+  bool overrules = move->gives_up && !move->volume->has_two_members;
+
   queue_foreach (other, queue)
-    if (other->volume == move->volume && runs (view, other))
+    if (other->volume == move->volume && runs (view, other) &&
+        !(overrules && other->claimant == move->from))
       return true;
   return false;
 }
@@ -221,12 +228,24 @@ judge_purpose (const struct place_view *view, const struct queue *queue,
 
 /* ----------------------------------------------------- "move", and removals */
 
+/* Each move of a removal chooses its host after the previous one. */
+static bool
+is_job_busy (const struct place_view *view, const struct queue *queue,
+             const struct queue_move *move)
+{
+  queue_foreach (other, queue)
+    if (other->job == move->job &&
+        (runs (view, other) || (other < move && other->verdict == QUEUE_READY)))
+      return true;
+  return false;
+}
+
 /* The administrator waits for such a move.  So it waits only for what it needs
  * itself, and fails at once if its copy has no room.
  */
 static enum queue_verdict
-judge_command (const struct place_view *view, struct queue_move *move,
-               const struct load *load)
+judge_command (const struct place_view *view, const struct queue *queue,
+               struct queue_move *move)
 {
   const struct place_volume *volume = move->volume;
   unsigned needed = hosts_of (volume) | bit_of (move->to);
@@ -247,10 +266,7 @@ judge_command (const struct place_view *view, struct queue_move *move,
     return volume->is_paused ? QUEUE_VOLUME_PAUSED : QUEUE_NOT_IN_SYNC;
   if (volume->has_two_members && volume->target != NO_HOST)
     return QUEUE_TURN;
-  /* Each move of a removal chooses its host after the previous one. */
-  if (move->kind == QUEUE_FOR_REMOVAL && load->runners[move->kind] != 0)
-    return QUEUE_TURN;
-  return QUEUE_READY;
+  return is_job_busy (view, queue, move) ? QUEUE_TURN : QUEUE_READY;
 }
 
 /* ----------------------------------------------------------------- rebuilds */
@@ -370,7 +386,7 @@ judge_move (const struct place_view *view, const struct queue *queue,
     return judge_rebuild (view, queue, move, load);
   return move->kind == QUEUE_FOR_REBALANCE
     ? judge_planned (view, queue, move, load)
-    : judge_command (view, move, load);
+    : judge_command (view, queue, move);
 }
 
 void

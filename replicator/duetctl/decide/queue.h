@@ -79,6 +79,14 @@ struct queue {
   for (struct queue_move *one = (queue)->moves; \
        one < (queue)->moves + (queue)->count; one++)
 
+/* Has the outdated copy of MOVE caught up?  Then its job may not give that copy
+ * up any more, because a later pause may be meant to keep its data.
+ */
+#define queue_has_caught_up(move)                                             \
+  ((move)->gives_up && (move)->verdict != QUEUE_RUNS &&                       \
+   !queue_has_ended ((move)->verdict) && (move)->kind != QUEUE_FOR_REBUILD && \
+   (move)->volume->has_two_members)
+
 /* Sets the verdict of each move.  All that are QUEUE_READY may begin together.
  */
 void queue_judge (const struct place_view *view, struct queue *queue);

@@ -202,10 +202,17 @@ struct cluster_job *
 cluster_record_last_job (const struct cluster_record *record,
                          enum queue_kind kind)
 {
-  for (size_t i = record->jobs.count; i-- > 0;)
-    if (cluster_record_kind (&record->jobs.at[i]) == kind)
-      return &record->jobs.at[i];
-  return NULL;
+  struct cluster_job *last = NULL;
+
+  vector_foreach (job, record->jobs) {
+    if (cluster_record_kind (job) != kind)
+      continue;
+    if (job_is_open (job))
+      return job;
+    if (last == NULL || job->id > last->id)
+      last = job;
+  }
+  return last;
 }
 
 struct queued_move *

@@ -161,7 +161,7 @@ struct cluster_record {
   struct counts erased; /* by volume: the revision of its deletion */
   struct cluster_etcd_move etcd_move;
   struct maintenance maintenance;
-  struct cluster_jobs jobs;     /* the oldest one first */
+  struct cluster_jobs jobs;
   struct cluster_job old_queue; /* see migrate/old-queue.c */
   const char *unknown;
 };
@@ -202,7 +202,9 @@ bool cluster_record_has_key (struct counts list, const char *key);
 /* 0: the volume is not complete yet. */
 #define entry_id(entry)          strtoull ((entry)->id, NULL, 16)
 
-/* These return NULL if RECORD has no such job or move. */
+/* These return NULL if RECORD has no such job or move.  The last job of a kind
+ * is an open one, or else the newest one.
+ */
 struct cluster_job *cluster_record_job (const struct cluster_record *record,
                                         uint64_t id);
 struct cluster_job *
