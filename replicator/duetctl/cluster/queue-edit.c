@@ -111,13 +111,15 @@ add_move (const struct cluster *cluster, struct cluster_job *job,
   struct queued_move *stored = find_move (job, move);
 
   forget_failure (job, cluster_entry (cluster, move->key)->name);
-  if (stored == NULL) {
-    vector_add (&job->moves, (struct queued_move){});
-    stored = &job->moves.at[job->moves.count - 1];
-    queued_move_set (stored, move);
-    stored->number = ++job->last_number;
+  if (stored != NULL) {
+    stored->gives_up = move->gives_up;
+    return;
   }
-  stored->gives_up = move->gives_up;
+  struct queued_move copy = {};
+
+  queued_move_set (&copy, move);
+  copy.number = ++job->last_number;
+  vector_add (&job->moves, copy);
 }
 
 static bool

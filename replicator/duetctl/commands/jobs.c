@@ -136,7 +136,7 @@ int
 run_rebalance_control (const struct command_line *line)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  bool pauses = commands_is_of (line->command, "rebalance pause");
+  bool pauses = strcmp (line->command->name, "rebalance pause") == 0;
 
   if (!cluster_open (&cluster))
     return cluster_open_status (&cluster);
@@ -145,7 +145,7 @@ run_rebalance_control (const struct command_line *line)
   if (job == NULL)
     return fail_with (EXIT_REFUSED,
                       "the queue has no moves.  See: duetctl rebalance status");
-  if (commands_is_of (line->command, "rebalance cancel"))
+  if (strcmp (line->command->name, "rebalance cancel") == 0)
     return queue_follow_cancel (&cluster, job->id);
   if (!queue_edit_pause (&cluster, job->id, pauses))
     return EXIT_REFUSED;
