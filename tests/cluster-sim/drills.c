@@ -233,7 +233,8 @@ restore_snapshot_of_move (struct node *node)
   world_back_up_host (other);
   if (queue_find_unit (host, node->volume) != NULL)
     process_kill (queue_find_unit (host, node->volume));
-  command_await (move);
+  command_await (
+    command (host, "jobs cancel %" PRIu64, move->job->recorded_job));
   recovery_follow_advice ();
   world_restore_disk (host, 0);
   world_restore_disk (other, 0);

@@ -388,7 +388,8 @@ kill_command_of_move (struct node *node)
     struct process *second = command_start (first->host, first->job->line);
 
     command_expect_success (second);
-    require (second->job->recorded_job == first->job->recorded_job,
+    require (number_at (queue_last_job (world.record, "move"), "id") ==
+               first->job->recorded_job,
              "queue: a repeated move adds another job");
   }
   expect_copy (volume, host, false);
