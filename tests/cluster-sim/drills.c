@@ -74,6 +74,33 @@ rename_broken_copy (struct node *node)
   command_await (command (other, "rename %s renamed", volume->name));
 }
 
+/* The undo of a rename has disabled only the node, and has renamed only the
+ * files in the pool.
+ */
+static void
+interrupt_undo_of_rename (struct node *node)
+{
+  static const char task[] = "{\"new_name\":\"renamed\",\"here\":true}";
+  struct host *host = node->host;
+  const char *name = files_text ("%s", node->name);
+  const char *file = files_text ("%s", node->file);
+  const char *folder = files_text ("%.*s", (int) (strrchr (file, '/') - file),
+                                   file);
+
+  command_expect_success (command (host, "rename %s renamed", name));
+  node_stop (node_find (host, "renamed"));
+  disk_remove (host->disk, files_text (NODES_UNIT_LINK ("%s"), "renamed"));
+  disk_store (host->disk, files_text ("/etc/duet/%s.renaming", name), task,
+              strlen (task));
+  for (const char *const *end = WORDS ("", ".duet", ".snapshots"); *end != NULL;
+       end++)
+    disk_rename (host->disk, files_text ("%s/renamed.img%s", folder, *end),
+                 files_text ("%s%s", file, *end));
+  process_sleep (REBUILD_MS);
+  require (disk_find (host->disk, file) == NULL,
+           "unattended: a copy keeps its former name");
+}
+
 /* The peer is restored from a backup, and serves old data. */
 static void
 supersede_newest_write (struct node *node)
@@ -862,6 +889,7 @@ static const struct {
   DRILL (supersede_last_good_block),
   DRILL (supersede_newest_write),
   DRILL (rename_broken_copy),
+  DRILL (interrupt_undo_of_rename),
   DRILL (lose_source_of_rebuild),
   DRILL (restore_snapshot_of_move),
   DRILL (move_with_bad_block),

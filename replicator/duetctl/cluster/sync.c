@@ -606,14 +606,26 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
   return status == EXIT_OK;
 }
 
+/* Has an interrupted undo given files of the volume with CONF the NAME back? */
+static bool
+has_files_of (const char *name, const struct volume_conf *conf)
+{
+  CLEANUP_FREE char *file = volume_file (name, conf);
+
+  return !conf_is_elsewhere (conf) && !must_leave_files (conf) &&
+    copy_files_exist (file);
+}
+
 /* An interrupted rename of NAME has left its task, and perhaps files of both
  * names.  If the new name has its units, clients may use it already, so that
  * rename counts.  Otherwise it is undone, and follow_name begins again.
  */
 static bool
-finish_rename (const char *name, const char *new_name)
+finish_rename (const char *name, const char *new_name,
+               const struct volume_conf *conf)
 {
-  if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)))
+  if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)) ||
+      has_files_of (name, conf))
     return rename_finish (name) == EXIT_OK && !task_exists (name, TASK_RENAME);
   if (!sync_note_task (new_name))
     return false;
@@ -633,7 +645,7 @@ finish_renames (struct cluster *cluster)
     CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
       is_volume (name) ? name : new_name);
 
-    if (conf != NULL && conf->key != 0 && !finish_rename (name, new_name))
+    if (conf != NULL && conf->key != 0 && !finish_rename (name, new_name, conf))
       sync_note_error (cluster, id_text (conf->key, (char[ID_TEXT]){ "" }));
   }
 }
