@@ -189,6 +189,8 @@ queue_check_transaction (struct job *job, const json_t *before,
 
     if (old == NULL)
       check_new_job (job, new);
+    if (old == NULL && is_kind (new, "move"))
+      job->added++;
     if (job != NULL)
       note_job (job, new);
     check_claims (old, new);

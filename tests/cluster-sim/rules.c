@@ -456,10 +456,8 @@ has_said (const struct job *job, const char *text)
 static bool
 has_had_effect (const struct job *job)
 {
-  if (strcmp (job->verb, "create") == 0)
+  if (is_word (job->verb, "create") || is_word (job->verb, "move"))
     return job->added > job->removed;
-  if (strcmp (job->verb, "move") == 0)
-    return job->recorded_job != 0;
   return job->removed + job->renamed > 0;
 }
 
@@ -501,8 +499,8 @@ check_volume_status (const struct job *job, int status)
              number_at (recorded, "done") == 1,
            "status: move %s succeeds before its job is done", job->name);
   if (status == EXIT_OK)
-    require (has_had_effect (job), "status: %s %s succeeds without an effect",
-             job->verb, job->name);
+    require (has_had_effect (job) || job->recorded_job != 0,
+             "status: %s %s succeeds without an effect", job->verb, job->name);
   else
     require (!has_had_effect (job) || is_deleted || is_unknown || is_partial,
              "status: %s %s fails, but has taken effect", job->verb, job->name);

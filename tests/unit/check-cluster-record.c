@@ -144,6 +144,27 @@ START_TEST (a_new_volume_without_a_place_is_refused)
 }
 END_TEST
 
+/* Such a job would excuse the loss of a copy. */
+START_TEST (a_cancelled_change_is_no_creation)
+{
+  struct count hosts[] = { { "a", FIRST_SERIAL }, { "b", FIRST_SERIAL } };
+  struct cluster_entry entry = { .exists = true,
+                                 .key = "k",
+                                 .name = "v",
+                                 .hosts = { hosts, 2 },
+                                 .serial = FIRST_SERIAL,
+                                 .first_size = 1,
+                                 .is_filling = true };
+  struct cluster cluster = { .record.volumes = { &entry, 1 } };
+  AUTO (saved_view, first) = { .jobs = job_list_build (&cluster) };
+
+  ck_assert_uint_eq (first.jobs.count, 1);
+  ck_assert_str_eq (first.jobs.at[0].kind, "create");
+  entry.filled = 3;
+  ck_assert_uint_eq (job_list_build (&cluster).count, 0);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -153,6 +174,7 @@ main (void)
   tcase_add_loop_test (tests, a_record_stays_as_it_is, 0,
                        sizeof records / sizeof records[0]);
   tcase_add_test (tests, the_queue_and_the_removal_of_0_8_become_jobs);
+  tcase_add_test (tests, a_cancelled_change_is_no_creation);
   tcase_add_test (tests, pair_json_stays_as_it_is);
   tcase_add_test (tests, a_new_volume_without_a_place_is_refused);
   suite_add_tcase (suite, tests);

@@ -57,8 +57,9 @@ is_filling (const struct cluster *cluster, const char *key, const char *source)
   const struct cluster_entry *entry = cluster_entry (cluster, key);
   uint64_t end = entry->filled;
 
+  /* A cancelled change leaves the mark, but the copies were complete before. */
   if (entry->is_filling || end == 0)
-    return entry->is_filling;
+    return entry->is_filling && end < entry->serial;
   return (cluster_report_of (cluster, source)->revision < end &&
           source[0] != '\0' && !view_copy (cluster, key, source)->is_in_sync) ||
     (cluster_report_of (cluster, cluster->me)->revision < end &&
