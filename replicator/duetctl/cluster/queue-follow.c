@@ -178,6 +178,10 @@ static bool
 push_job (struct follower *follower)
 {
   struct cluster *cluster = follower->cluster;
+
+  if (!cluster->record.exists)
+    return has_patience (follower) ||
+      fail_waiting (follower, "etcd does not answer");
   CLEANUP_QUEUE struct queue queue = queue_view_judge (cluster);
   struct activity activity = observe (&queue, follower->id);
 
@@ -232,9 +236,7 @@ await_end (struct follower *follower, uint64_t limit_ms)
                         "duetctl jobs",
                         follower->id);
     show_progress (follower, job);
-    if (job != NULL ? !push_job (follower)
-                    : !has_patience (follower) &&
-            !fail_waiting (follower, "etcd does not answer"))
+    if (!push_job (follower))
       return EXIT_TIMEOUT;
     run_sleep_ms (MIN (FIRST_POLL_MS + passed_ms / 20, POLL_MS));
   }
