@@ -92,7 +92,6 @@ extern const struct command_option command_options[];
 /* Headings of --help. */
 enum command_group {
   GROUP_DAILY,
-  GROUP_PAIR,
   GROUP_VOLUMES,
   GROUP_STATE,
   GROUP_RECOVERY,
@@ -279,6 +278,7 @@ int run_host_add (const struct command_line *line);
 int run_host_remove (const struct command_line *line);
 int run_host_maintenance (const struct command_line *line);
 int run_move (const struct command_line *line);
+int run_move_scheduled (const struct command_line *line);
 int run_rebalance (const struct command_line *line);
 int run_rebalance_status (const struct command_line *line);
 int run_rebalance_control (const struct command_line *line);

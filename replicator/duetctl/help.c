@@ -13,8 +13,9 @@
 enum { COMMANDS_MAX = 96, OPTION_WIDTH = 17 };
 
 static const char *const headings[GROUPS] = {
-  [GROUP_DAILY] = "Daily work",  [GROUP_PAIR] = "Hosts",
-  [GROUP_VOLUMES] = "Volumes",   [GROUP_STATE] = "Monitoring",
+  [GROUP_DAILY] = "Daily work",
+  [GROUP_VOLUMES] = "Hosts and volumes",
+  [GROUP_STATE] = "Monitoring",
   [GROUP_RECOVERY] = "Recovery",
 };
 

@@ -85,8 +85,6 @@ run_move (const struct command_line *line)
   char key[ID_TEXT];
 
   setlinebuf (stdout);
-  if (is_given (line, OPTION_SCHEDULED))
-    return queue_run_move (name);
   if (!cluster_open (&cluster))
     return cluster_open_status (&cluster);
   if (!view_find_volume (&cluster, name, key))
@@ -106,4 +104,11 @@ run_move (const struct command_line *line)
           "ends.  See: duetctl jobs\n",
           name, id);
   return queue_follow (&cluster, id, 0, false);
+}
+
+int
+run_move_scheduled (const struct command_line *line)
+{
+  setlinebuf (stdout);
+  return queue_run_move (line->words[0]);
 }
