@@ -119,10 +119,11 @@ check_done (const json_t *old, const json_t *new)
 static void
 check_new_job (const struct job *command, const json_t *job)
 {
-  const char *verb = is_kind (job, "removal") ? "host" : text_at (job, "kind");
-
+  /* Each command for hosts first finishes an interrupted removal. */
   require (is_kind (job, "rebuild") ||
-             (command != NULL && is_word (command->verb, verb)),
+             (command != NULL &&
+              (is_kind (job, "removal") ? command->changes_hosts
+                                        : is_kind (job, command->verb))),
            "queue: a %s is queued without its command", text_at (job, "kind"));
 }
 
