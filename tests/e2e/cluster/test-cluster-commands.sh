@@ -337,6 +337,8 @@ try_volumes ()
   works delete renamed --data --yes
   needs_all_hosts rebalance --dry-run
   works rebalance status
+  # The unit of a move may start after its job has ended.
+  works move --scheduled 0123456789abcdef
   works jobs
   is_refused 1 'job 1 does not exist' jobs cancel 1
   for verb in pause resume cancel; do
