@@ -98,7 +98,9 @@ count_all (const json_t *job)
 static void
 check_done (const json_t *old, const json_t *new)
 {
-  uint64_t arrived = 0;
+  /* A move can end after its cancellation; cancel_job_of_move checks that. */
+  uint64_t arrived = is_true (old, "cancelled") &&
+    number_at (new, "skipped") + 1 == number_at (old, "skipped");
 
   list_foreach (move, moves_of (old)) {
     const json_t *hosts = entry_hosts (

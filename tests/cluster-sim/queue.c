@@ -427,6 +427,11 @@ cancel_job_of_move (struct node *node)
   require (command_await (move) == EXIT_REFUSED,
            "status: a cancelled move succeeds");
   expect_copy (volume, host, has_copy (volume, host));
+  process_sleep (30 * SECOND);
+  const json_t *job = queue_find_job (world.record, move->job->recorded_job);
+
+  require (number_at (job, "done") == !has_copy (volume, host),
+           "status: a cancelled job miscounts its move");
 }
 
 void

@@ -156,6 +156,18 @@ queue_claim_report (const struct queue_claim *claim, const char *format, ...)
 
 /* --------------------------------------------------------------- the result */
 
+/* A cancellation skips each move, but cannot undo one in its last round. */
+static bool
+count_late_move (struct cluster_job *job, const struct queue_claim *claim)
+{
+  if (job == NULL || !job->is_cancelled || job->skipped == 0 ||
+      claim->kind == QUEUE_FOR_REBUILD || claim->error != NULL)
+    return false;
+  job->skipped--;
+  job->done++;
+  return true;
+}
+
 /* Nobody may watch a rebalance, so only its moves get further attempts. */
 static bool
 store_result (struct cluster *cluster, void *argument)
@@ -165,7 +177,7 @@ store_result (struct cluster *cluster, void *argument)
   struct queued_move *move = find_claimed (&cluster->record, claim);
 
   if (move == NULL)
-    return false;
+    return count_late_move (job, claim);
   move->began_s = 0;
   lists_set_text (&move->error, claim->error != NULL ? claim->error : "");
   advice_free (&move->advice);
