@@ -115,7 +115,7 @@ static const struct {
   { "create", run_anywhere, "create @ 1M" },
   { "delete", run_anywhere, "delete @ --data --yes" },
   { "rename", run_anywhere, "rename @ other" },
-  { "set", run_anywhere, "set @ flush-every=7s --yes" },
+  { "set", run_anywhere, "set @ dead=3s --yes" },
   { "set", run_anywhere, "set dead=2s --yes" },
   { "apply", run_anywhere, "apply --new-keys --yes" },
   { "finish", run_anywhere, "finish" },
