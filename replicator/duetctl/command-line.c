@@ -7,6 +7,7 @@
 
 #include "commands.h"
 #include "host/files.h"
+#include "output/waiting.h"
 
 /* -------------------------------------------------------------- options */
 
@@ -406,7 +407,11 @@ command_line_forward (const struct command_line *line,
       words[count++] = options[id] = format_text (
         "--%s%s%s", option_name (id), line->options[id][0] != '\0' ? "=" : "",
         line->options[id]);
+  /* The other host may ask the user. */
+  waiting_hush (strstr (line->command->options, "yes") != NULL &&
+                !is_given (line, OPTION_YES));
   status = remote_forward (line->peer_via, peer, words);
+  waiting_hush (false);
   for (enum option_id id = 0; id < OPTIONS; id++)
     free (options[id]);
   return status;

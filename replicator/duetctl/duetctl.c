@@ -16,6 +16,7 @@
 #include "commands/audit.h"
 #include "host/files.h"
 #include "host/location.h"
+#include "output/waiting.h"
 #include "record/record.h"
 #include "run/tunnel.h"
 #include "version.h"
@@ -225,6 +226,19 @@ run_in_scope (const struct command_line *line)
   return run_at_node (line);
 }
 
+/* The log of a script gets these lines only for a change, because cron mails
+ * each line, and monitors read the first one.
+ */
+static bool
+shows_waiting (const struct command_line *line)
+{
+  if (line->command->run == run_events || line->command->run == run_top ||
+      is_given (line, OPTION_WATCH))
+    return false;
+  return isatty (STDERR_FILENO) != 0 ||
+    (audit_changes_something (line) && !is_given (line, OPTION_JSON));
+}
+
 static int
 run_command (struct command_line *line, int count, char **words)
 {
@@ -235,8 +249,11 @@ run_command (struct command_line *line, int count, char **words)
   if (is_given (line, OPTION_HELP))
     return show_help_on (count, words);
   status = command_line_read_command (line, count, words);
-  if (status == EXIT_OK)
-    status = confirm_names (line);
+  if (status != EXIT_OK)
+    return status;
+  if (shows_waiting (line))
+    waiting_begin ();
+  status = confirm_names (line);
   if (status != EXIT_OK)
     return status;
   complain_choose_volume (line->volume, line->socket);

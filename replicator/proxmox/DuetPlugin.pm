@@ -22,7 +22,7 @@ use PVE::Tools qw(run_command);
 use base qw(PVE::Storage::Plugin);
 
 # Versions of the storage API that this plugin was written for.
-use constant { API_OLDEST => 10, API_OF_9 => 12, API_NEWEST => 15 };
+use constant { API_OLDEST => 10, API_OF_9 => 12, API_NEWEST => 17 };
 
 use constant {
     RECONNECT => 60, # seconds that a running machine waits for its proxy
@@ -93,7 +93,11 @@ sub duetctl(@words) {
     my ($output, $messages) = ('', '');
     my $status = run_command(['/usr/bin/duetctl', @words], noerr => 1,
         outfunc => sub { $output .= "$_[0]\n" },
-        errfunc => sub { $messages .= "$_[0]\n" });
+        errfunc => sub {
+            # The log of the task shows the progress as it happens.
+            if ($_[0] =~ /^  still /) { print STDERR "$_[0]\n" }
+            else { $messages .= "$_[0]\n" }
+        });
     die $output . $messages || "duetctl $words[0]: exit status $status\n"
         if $status;
     warn $messages if $messages;

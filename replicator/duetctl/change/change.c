@@ -55,8 +55,6 @@ begin (struct change *change, struct change_lock *lock)
   arc4random_buf (change->facts.fresh, sizeof change->facts.fresh);
   remote_accept_any_id (request_changes_hosts (&change->request));
   waiting_set_step ("looking at the hosts");
-  waiting_show (change->request.is_cluster && !change->is_optional &&
-                request_changes_hosts (&change->request));
   return status == EXIT_OK ? change->hooks->load (change) : status;
 }
 
@@ -416,7 +414,6 @@ change_block_volume_commands (struct change *change)
 static void
 unlock_for_question (void *change)
 {
-  waiting_show (false);
   lock_release (&((struct change *) change)->pair_lock);
 }
 
@@ -432,7 +429,6 @@ preview (struct change *change)
   terminal_before_question (NULL, NULL);
   if (status != EXIT_OK || change->only_checks || change->pair_lock.count > 0)
     return status;
-  waiting_show (true);
   return lock_all (change, &change->pair_lock);
 }
 
@@ -474,7 +470,6 @@ change_hosts (struct change *change)
   if (status == EXIT_OK && change->has_begun &&
       change->request.kind != REQUEST_TEARDOWN)
     status = check (change, 0);
-  waiting_show (false);
   clear (change);
   record_forget ();
   return status;

@@ -76,6 +76,7 @@ show_progress (struct follower *follower, const struct cluster_job *job)
   if (follower->shown != NULL && strcmp (text, follower->shown) == 0)
     return;
   printf ("%s: %s\n", cluster_record_kind_word (follower->kind), text);
+  waiting_note_output ();
   free (follower->shown);
   follower->shown = format_text ("%s", text);
   follower->shown_ms = clock_ms ();
@@ -254,10 +255,8 @@ queue_follow (struct cluster *cluster, uint64_t id, uint64_t limit_ms,
   follower.kind = cluster_record_kind (job);
   follower.shown_ms = follower.advanced_ms = clock_ms ();
   waiting_set_step ("waiting for job %" PRIu64, id);
-  waiting_show (!is_quiet);
   int status = await_end (&follower, limit_ms);
 
-  waiting_show (false);
   free (follower.shown);
   if (cluster->record.exists)
     report_publish (cluster);

@@ -65,8 +65,8 @@ audit_only_reads (const struct duetctl_command *command)
            "dump-meta", "rebalance status", "jobs"));
 }
 
-static bool
-changes_something (const struct command_line *line)
+bool
+audit_changes_something (const struct command_line *line)
 {
   if (line->command->run == run_verify ||
       line->command->run == run_verify_all ||
@@ -122,14 +122,14 @@ note (const struct command_line *line, const char *result)
 void
 audit_begin (const struct command_line *line)
 {
-  if (changes_something (line) && is_long (line))
+  if (audit_changes_something (line) && is_long (line))
     note (line, " (begun)");
 }
 
 void
 audit_end (const struct command_line *line, int status)
 {
-  if (!changes_something (line))
+  if (!audit_changes_something (line))
     return;
   if (status == EXIT_OK)
     note (line, "");

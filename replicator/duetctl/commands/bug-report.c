@@ -228,10 +228,8 @@ run_report (const struct command_line *line)
     if (pair == NULL && is_volume (PAIR_NAME))
       add_missing (&report, "the other hosts", error);
     run_catch_signals ();
-    waiting_show (true);
     collect (&report, pair, line->peer_via);
     is_written = !run_was_interrupted () && write_archive (&report, path);
-    waiting_show (false);
     files_remove (report.top);
   }
   lists_set_text (&report.archive, path);

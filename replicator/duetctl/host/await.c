@@ -38,6 +38,8 @@ await_node (const struct await *wait)
     }
     if (wait->shows_progress)
       progress_show_waiting (&progress, &status);
+    else
+      progress_note_waiting (&status);
     node_status_clear (&status);
     if (poll_ms < LAST_POLL_MS)
       poll_ms += FIRST_POLL_MS / 2;

@@ -313,6 +313,10 @@ struct node_result switchover_ask (const char *path, const char *to,
  * status.
  */
 int switchover_here (const char *path, const struct node_state *node);
+/* If the nodes are in sync, moves the role to this one (HERE) or to its peer.
+ * Repeats a refused request for a while.  Returns the exit status.
+ */
+int switchover_insist (const char *path, bool here);
 
 /* ---------------------------------------------------------------- present.c */
 
@@ -334,6 +338,8 @@ struct progress {
 };
 /* Measures the speed, and shows a bar with this NAME. */
 void progress_show (struct progress *progress, const char *name);
+/* Adds the state of a node to the step of output/waiting.h. */
+void progress_note_waiting (const struct node_status *status);
 /* Returns the estimated seconds until the end, or 0 if they are unknown. */
 uint64_t progress_left_s (const struct progress *progress);
 void progress_show_waiting (struct progress *progress,

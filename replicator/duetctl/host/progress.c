@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "duetctl/output/waiting.h"
 #include "host.h"
 
 enum {
@@ -53,6 +54,25 @@ progress_left_s (const struct progress *progress)
   return progress->speed > 0 ? progress->left_bytes / progress->speed : 0;
 }
 
+static void
+note_share (const char *name, uint64_t done, uint64_t total)
+{
+  waiting_set_detail ("%s, %s of %s", name, SIZE_OF (done), SIZE_OF (total));
+}
+
+void
+progress_note_waiting (const struct node_status *status)
+{
+  uint64_t done, total;
+
+  if (node_status_resync (status, &done, &total))
+    note_share ("resync", done, total);
+  else
+    waiting_set_detail ("the node %s%s", status->exists ? "is " : "",
+                        status->exists ? format_or_dash (status->state_name)
+                                       : "does not answer");
+}
+
 void
 progress_show (struct progress *progress, const char *name)
 {
@@ -68,6 +88,7 @@ progress_show (struct progress *progress, const char *name)
     progress->since_ms = now_ms;
     progress->from_bytes = done;
   }
+  note_share (name, done, total);
   terminal_clear_line ();
   if (!terminal_is_used ())
     return;
@@ -90,6 +111,7 @@ progress_show_waiting (struct progress *progress,
     return;
   }
   *progress = (struct progress){ .since_ms = 0 };
+  progress_note_waiting (status);
   terminal_clear_line ();
   if (terminal_is_used () && status->exists)
     printf ("%s: %.60s", format_or_dash (status->state_name),

@@ -12,6 +12,7 @@
 
 #include "base/textfile.h"
 #include "output.h"
+#include "waiting.h"
 
 enum { COMPLAIN_TEXT = 600, ADVISED_TEXT = 2000 };
 
@@ -134,6 +135,7 @@ complain (const char *format, ...)
     va_end (arguments);
     return;
   }
+  waiting_note_output ();
   fflush (stdout);
   fprintf (stderr, "duetctl: ");
   if (subject != NULL)

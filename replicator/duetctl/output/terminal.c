@@ -8,6 +8,8 @@
 #include "output.h"
 #include "waiting.h"
 
+enum { ANSWER_TEXT = 16 };
+
 static void (*question_hook) (void *);
 static void *question_argument;
 
@@ -26,33 +28,35 @@ terminal_before_question (void (*prepare) (void *), void *argument)
   question_argument = argument;
 }
 
+/* At the end of the input, ANSWER is empty. */
 static void
-ask (const char *question, const char *answers)
+ask (const char *question, const char *answers, char answer[ANSWER_TEXT])
 {
   if (question_hook != NULL)
     question_hook (question_argument);
+  waiting_hush (true);
   printf ("%s  %s ", question, answers);
   fflush (stdout);
+  if (fgets (answer, ANSWER_TEXT, stdin) == NULL)
+    answer[0] = '\0';
+  waiting_hush (false);
 }
 
 bool
 terminal_confirm (const char *question)
 {
-  char line[16];
+  char line[ANSWER_TEXT];
 
-  ask (question, "Type yes:");
-  return fgets (line, sizeof line, stdin) != NULL &&
-    strcmp (line, "yes\n") == 0;
+  ask (question, "Type yes:", line);
+  return strcmp (line, "yes\n") == 0;
 }
 
 bool
 terminal_agree (const char *question)
 {
-  char line[16];
+  char line[ANSWER_TEXT];
 
-  ask (question, "[y/N]");
-  if (fgets (line, sizeof line, stdin) == NULL)
-    return false;
+  ask (question, "[y/N]", line);
   line[strcspn (line, "\r\n")] = '\0';
   return strcasecmp (line, "y") == 0 || strcasecmp (line, "yes") == 0;
 }
@@ -69,6 +73,7 @@ terminal_clear_line (void)
   if (terminal_is_used ()) {
     printf ("\r\033[K");
     fflush (stdout);
+    waiting_note_output ();
   }
 }
 

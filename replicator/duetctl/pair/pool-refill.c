@@ -8,6 +8,7 @@
 #include "duetctl/host/await.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/output/waiting.h"
 #include "pool-copies.h"
 
 enum {
@@ -153,6 +154,7 @@ pool_refill_await (const struct volume_conf *pair, const char *pool,
   int status;
 
   printf ("pool %s: the nodes refill the new disk.\n", pool);
+  waiting_set_step ("refilling the pool %s", pool);
   progress_watch_interrupt ();
   while ((status = poll_pool (&refill, pair, pool)) == -1 &&
          !run_timed_out ()) {

@@ -3,6 +3,7 @@
  * prepare.c: runs the steps of prepare.sh on the hosts.
  */
 #include "setup.h"
+#include "duetctl/output/waiting.h"
 
 enum { STEP_MS = 1800000 }; /* includes the download of packages */
 
@@ -162,6 +163,7 @@ give_packages (const struct setup *setup, size_t i)
   if (host->missing[0] == '\0')
     return true;
   printf ("Installing %s on %s\n", host->missing, host->name);
+  waiting_set_step ("installing the packages on %s", host->name);
   return pipe_steps (setup, 0, pack, i, install);
 }
 

@@ -29,6 +29,7 @@
 #include "create.h"
 #include "delete.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/output/waiting.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/host/task.h"
@@ -171,6 +172,8 @@ await_peer (const struct creation *creation)
 {
   const char *name = creation->request->name;
   bool own_limit = creation->request->timeout_ms != 0;
+
+  waiting_set_step ("waiting for both copies of %s", name);
   AUTO (node_status,
         status) = AWAIT (.volume = name, .is_over = await_current,
                          .limit_ms = own_limit ? AWAIT_NO_LIMIT : SERVE_MS,

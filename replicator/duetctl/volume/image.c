@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/fileio.h"
+#include "duetctl/output/waiting.h"
 #include "image-check.h"
 #include "image-file.h"
 #include "image-info.h"
@@ -243,6 +244,7 @@ image_close (struct image *image)
 static bool
 copy_image (const struct image *image, const char *to, uint64_t size)
 {
+  waiting_set_step ("importing the image");
   if (image_is_pipe (image->path))
     return image_copy_pipe (to, size);
   if (image->nbd != NULL)
@@ -254,7 +256,9 @@ copy_image (const struct image *image, const char *to, uint64_t size)
 
   /* Other users must not open the file while it is being filled. */
   mode_t mask = umask (S_IRWXG | S_IRWXO);
+  waiting_hush (terminal_is_used ());
   int status = run_while_working (words, RUN_ALL, LIMIT_SILENT_MS);
+  waiting_hush (false);
   umask (mask);
   if (status != 0 && !run_was_interrupted ())
     complain ("%s was not imported, because qemu-img has failed.", image->path);
