@@ -8,7 +8,8 @@ CLUSTER_SRC := $(call sources_in,duetctl/cluster) \
   $(wildcard replicator/duetctl/commands/host-*.c)
 CLUSTER_MUTABLE := $(CLUSTER_SRC) replicator/duetctl/change/change.c \
   replicator/duetctl/apply/new-etcd.c replicator/duetctl/apply/plan.c \
-  replicator/duetctl/host/metadata.c replicator/shared/health/node-findings.c
+  replicator/duetctl/host/claim.c replicator/duetctl/host/metadata.c \
+  replicator/shared/health/node-findings.c
 CLUSTER_SIM := $(BUILD)/cluster-sim
 # These files make a run faster, but would hide faults from a sanitizer.
 FOR_SPEED := tests/cluster-sim/memory.c tests/cluster-sim/shortcuts.c

@@ -422,6 +422,27 @@ service_needed_host (struct node *node)
   recovery_end_faults ();
 }
 
+/* As a tool does that runs a command on all hosts at once. */
+static void
+restart_on_both_hosts (struct node *node)
+{
+  const char *name = files_text ("%s", node->name);
+  struct host *hosts[] = { node->host, node->peer->host };
+  struct process *first = pick (2)
+    ? command (hosts[0], "restart %s", name)
+    : command (any_running_host (), "set %s dead=3s --yes", name);
+
+  process_sleep (pick (2u << pick (12)));
+  struct process *second = command (hosts[1], "restart %s", name);
+
+  command_expect_success (first);
+  command_expect_success (second);
+  CLEANUP_FREE char *output = pipe_take (second->output);
+
+  require (strstr (output, "the peer serves; restarting") != NULL,
+           "gate: a node is restarted while another host restarts its peer");
+}
+
 static void
 remove_dead_host_without_room (struct node *node)
 {
@@ -920,6 +941,7 @@ static const struct {
   DRILL (fill_etcd),
   DRILL (leave_question_open),
   DRILL (service_host),
+  DRILL (restart_on_both_hosts),
   DRILL (remove_dead_host_without_room),
   DRILL (remove_dead_host_beside_broken_copy),
   DRILL (restore_to_before_removal),

@@ -199,6 +199,14 @@ hold_lock (const char *path)
 }
 
 static bool
+is_locked (const char *path)
+{
+  CLEANUP_CLOSE int fd = open (path, O_RDONLY);
+
+  return fd != -1 && flock (fd, LOCK_SH | LOCK_NB) != 0;
+}
+
+static bool
 run_script (char *script, char **words)
 {
   if (words[0] != NULL)
@@ -214,6 +222,8 @@ run_script (char *script, char **words)
     printf ("0\n");
   else if (strstr (script, "echo $HOSTNAME $(cat " HOST_ID) != NULL)
     printf ("%s %s\n", running->host->name, own_text (HOST_ID));
+  else if (ends_with (script, "echo locked"))
+    printf ("%s", is_locked (words[0]) ? "locked\n" : "");
   else
     violation ("this script is not modelled: %.200s", script);
   return true;

@@ -11,12 +11,12 @@
 #include "base/clock.h"
 #include "duetctl/host/host.h"
 #include "duetctl/host/await.h"
+#include "duetctl/host/claim.h"
 
 enum {
   POLL_MS = 100,
   /* A promotion fails if a client has started the resync just before. */
   PROMOTIONS = 3,
-  SWITCH_MS = 20000,      /* limit for the attempts to switch over */
   CONNECT_MS = 60000,     /* limit for a wait without a resync */
   SNAPSHOT_MS = 21600000, /* limit for the copy of one snapshot */
 };
@@ -281,36 +281,11 @@ restart_together (const struct work *work)
     reload_proxies (work) && done;
 }
 
-static bool
-is_primary (const struct work *work, int node)
-{
-  AUTO (node_status, own) = ask_status_quietly (work->control);
-  struct node_state state = own.state;
-
-  return (node == OWN_NODE ? state.state : state.peer_state) == STATE_PRIMARY;
-}
-
-/* Makes NODE the primary, if its peer is.  Just after a restart, a node
- * can be too busy for that, so a refused switchover is repeated.  Returns false
- * after printing an error.
- */
+/* Returns false after printing an error. */
 static bool
 switch_to (const struct work *work, int node)
 {
-  uint64_t until_ms = clock_ms () + SWITCH_MS;
-  int status = EXIT_OK;
-
-  while (is_primary (work, peer_of (node))) {
-    struct node_result result = switchover_ask (
-      work->control, node == OWN_NODE ? "this" : "peer", false, NULL);
-
-    if (!result.is_refused || clock_ms () > until_ms) {
-      status = ask_check_answer (result);
-      break;
-    }
-    run_sleep_ms (POLL_MS);
-  }
-  return status == EXIT_OK;
+  return switchover_insist (work->control, node == OWN_NODE) == EXIT_OK;
 }
 
 /* Restarts NODE if it needs that, while the other node serves. */
@@ -526,7 +501,8 @@ converge_volume (struct apply *apply, const char *name)
   struct apply own = copy_without_surveys (apply);
   struct work work = { .apply = &own, .name = name };
   enum converge_result result = CONVERGE_FAILED;
-  CLEANUP_CLOSE int lock = task_lock (name, true);
+  CLEANUP_CLOSE int lock = claim_take (
+    &(struct claim){ name, apply->pair, apply->peer_via });
 
   if (lock == -1)
     return CONVERGE_DEGRADED;

@@ -9,11 +9,13 @@
 #include "base/free-space.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/claim.h"
 #include "duetctl/host/compare.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool-replacement.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
+#include "duetctl/output/waiting.h"
 #include "duetctl/pair/pool-copies.h"
 #include "duetctl/pair/pool-refill.h"
 #include "duetctl/volume/volumes.h"
@@ -124,6 +126,7 @@ read_volume (struct work *work, const struct volume *volume)
 
   printf ("%s: reading and repairing the copy that stays on %s\n", name,
           peer->name);
+  waiting_set_step ("reading the copy of %s on %s", name, peer->name);
   /* Until a client comes, the nodes may have no primary. */
   if (!status.state.is_in_charge && !status.state.peer_is_in_charge)
     create_use_once (name);
@@ -185,12 +188,61 @@ note_copies (struct work *work)
   return true;
 }
 
+/* A node that is not current serves nobody, and another command may wait for
+ * it.  Adds the files to close to LOCKS.
+ */
+static bool
+claim_volumes (const struct work *work, struct numbers *locks)
+{
+  for (size_t i = 0; i < work->volumes.count; i++) {
+    const struct volume *volume = &work->volumes.list[i];
+
+    if (!is_current (work, volume))
+      continue;
+    int lock = claim_take (
+      &(struct claim){ volume->name, work->pair, volume_via (work->pair) });
+
+    if (lock == -1)
+      return false;
+    vector_add (locks, (uint64_t) lock);
+  }
+  return true;
+}
+
+static bool
+stop_claimed_nodes (struct work *work)
+{
+  bool are_stopped = true;
+
+  if (!note_copies (work) || !check_losses (work) ||
+      !pool_replacement_save (work->pool, &work->progress))
+    return false;
+  for (size_t i = 0; i < work->volumes.count; i++)
+    are_stopped &= pool_copies_stop_node (&work->volumes.list[i]);
+  return are_stopped ||
+    fail_with (false,
+               "pool %s: a node may still run.  Fix the cause, and run the "
+               "command again.",
+               work->pool);
+}
+
+static bool
+stop_nodes (struct work *work)
+{
+  AUTO (numbers, locks) = {};
+
+  waiting_set_step ("stopping the nodes of the pool");
+  bool are_stopped = claim_volumes (work, &locks) && stop_claimed_nodes (work);
+
+  vector_foreach (lock, locks)
+    close ((int) *lock);
+  return are_stopped;
+}
+
 /* The check is repeated, because a peer may have failed just after it. */
 static int
 release_old_disk (struct work *work)
 {
-  bool are_stopped = true;
-
   work->progress.refills = false;
   if (!note_copies (work))
     return EXIT_REFUSED;
@@ -200,16 +252,8 @@ release_old_disk (struct work *work)
   volumes_free (&work->volumes);
   work->volumes = (struct volumes){ .count = 0 };
   if (!pool_copies_list (work->pair, work->pool, work->mount, &work->volumes) ||
-      !note_copies (work) || !check_losses (work) ||
-      !pool_replacement_save (work->pool, &work->progress))
+      !stop_nodes (work))
     return EXIT_REFUSED;
-  for (size_t i = 0; i < work->volumes.count; i++)
-    are_stopped &= pool_copies_stop_node (&work->volumes.list[i]);
-  if (!are_stopped)
-    return fail_with (EXIT_REFUSED,
-                      "pool %s: a node may still run.  Fix the cause, and run "
-                      "the command again.",
-                      work->pool);
   if (!await_peers (work)) {
     cancel (work);
     return EXIT_REFUSED;

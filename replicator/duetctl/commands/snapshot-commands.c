@@ -4,6 +4,7 @@
  */
 #include "duetctl/output/table.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/claim.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/task.h"
@@ -275,14 +276,15 @@ check_other_hosts (const char *volume)
   CLEANUP_LOCATION struct location location = location_find (volume);
   const struct volume_conf *hosts = location.is_in_cluster ? location.conf->pair
                                                            : NULL;
+  const struct conf_node *other = hosts != NULL
+    ? claim_find_other (&(struct claim){ volume, hosts, volume_via (hosts) })
+    : NULL;
 
-  volume_foreach_other (node, hosts)
-    if (task_is_locked_on (volume_via (hosts), node, volume))
-      return fail_with (false,
-                        "%s: another command changes this volume on %s.  End "
-                        "that command first.",
-                        volume, node->name);
-  return true;
+  return other == NULL ||
+    fail_with (false,
+               "%s: another command changes this volume on %s.  End that "
+               "command first.",
+               volume, other->name);
 }
 
 int

@@ -3,17 +3,20 @@
  * upgrade.c: restarts the nodes of this machine with the installed version and
  * the present configuration.  A node is only restarted while its peer serves
  * and both copies are in sync, so that clients see no more than a switchover.
+ * A claim keeps the same command on another host from taking that peer away.
  * "duetctl restart" also restarts a node that needs it and serves no client.
  */
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/await.h"
+#include "duetctl/host/claim.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/gate-facts.h"
 #include "duetctl/host/notice.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/running-nodes.h"
 #include "duetctl/host/task.h"
+#include "duetctl/output/waiting.h"
 
 /* How long to wait for a node to answer and to connect to its peer. */
 enum { START_MS = 60000 };
@@ -96,13 +99,10 @@ may_restart (const char *volume, const struct volume_conf *conf,
 }
 
 static int
-restart_member (const char *path, const char *volume,
-                const struct node_state *node)
+restart_member (const char *path, const char *volume)
 {
-  int status = EXIT_OK;
+  int status = switchover_insist (path, false);
 
-  if (node->state == STATE_PRIMARY)
-    status = ask_to (path, REQUEST ("switchover", .to = "peer"));
   if (status != EXIT_OK)
     return status;
   printf ("%s: the peer serves; restarting this node\n", volume);
@@ -119,6 +119,24 @@ notice_via (const struct volume_conf *conf)
                            : conf_value (conf->pair, "peer-via");
 }
 
+/* A node also waits for a moment while another host restarts its peer.  So only
+ * a failed one needs no claim.  Renews NODE.  Returns the exit status.
+ */
+static int
+claim_node (const char *path, const struct claim *claim,
+            struct node_status *node, int *lock)
+{
+  int status = EXIT_OK;
+
+  if (node->state.state == STATE_FAILED)
+    return status;
+  if ((*lock = claim_take (claim)) == -1)
+    return EXIT_REFUSED;
+  node_status_clear (node);
+  *node = present_status (path, &status);
+  return status;
+}
+
 static int
 upgrade_node (const char *path, const char *volume, bool always,
               struct restarts *restarts)
@@ -126,8 +144,14 @@ upgrade_node (const char *path, const char *volume, bool always,
   int status;
   AUTO (node_status, node) = ask_for_status (path, &status);
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
+  CLEANUP_CLOSE int lock = -1;
 
-  if (!node.exists)
+  waiting_set_step ("restarting the node of %s", volume);
+  if (conf != NULL && node.exists && (always || node.is_replaced))
+    status = claim_node (
+      path, &(struct claim){ volume, conf->pair, notice_via (conf) }, &node,
+      &lock);
+  if (!node.exists || status != EXIT_OK)
     return status;
   if (conf == NULL)
     return fail_with (EXIT_REFUSED,
@@ -149,7 +173,7 @@ upgrade_node (const char *path, const char *volume, bool always,
     struct notice notice = { JOB_RESTART, volume, notice_via (conf) };
 
     notice_begin (&notice);
-    status = restart_member (path, volume, &node.state);
+    status = restart_member (path, volume);
     notice_end (&notice, status == EXIT_OK);
     restarts->is_done = status == EXIT_OK;
   }

@@ -5,7 +5,11 @@
 #include "await.h"
 #include "base/clock.h"
 
-enum { RESULT_MS = 20000 }; /* how long to wait for a late result */
+enum {
+  RESULT_MS = 20000, /* how long to wait for a late result */
+  INSIST_MS = 20000,
+  POLL_MS = 100,
+};
 
 const char *
 switchover_target (const char *to, const struct node_status *node)
@@ -99,4 +103,28 @@ switchover_here (const char *path, const struct node_state *node)
   if (node->is_ready && node->state != STATE_PRIMARY)
     return EXIT_OK;
   return ask_check_answer (switchover_ask (path, "this", false, NULL));
+}
+
+static bool
+is_primary (const char *path, bool here)
+{
+  AUTO (node_status, node) = ask_status_quietly (path);
+
+  return (here ? node.state.state : node.state.peer_state) == STATE_PRIMARY;
+}
+
+/* Just after a restart, a node can be too busy for a switchover. */
+int
+switchover_insist (const char *path, bool here)
+{
+  for (uint64_t until_ms = clock_ms () + INSIST_MS; is_primary (path, !here);
+       run_sleep_ms (POLL_MS)) {
+    struct node_result result = switchover_ask (path, here ? "this" : "peer",
+                                                false, NULL);
+
+    if (!result.is_refused || result.reason == REASON_SWITCH_PLAIN_CLIENTS ||
+        clock_ms () > until_ms)
+      return ask_check_answer (result);
+  }
+  return EXIT_OK;
 }

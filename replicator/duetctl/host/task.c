@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "task.h"
-#include "duetctl/run/reach.h"
+#include "duetctl/output/waiting.h"
 #include "files.h"
 
 enum { FIRST_MS = 600000, SECOND_MS = 30000, POLL_MS = 50 };
@@ -108,13 +108,11 @@ task_has_port (unsigned port)
   return false;
 }
 
-#define lock_path(volume) files_text ("/run/duetctl-%s.lock", volume)
-
 int
 task_lock (const char *volume, bool first)
 {
   uint64_t until_ms = clock_ms () + (first ? FIRST_MS : SECOND_MS);
-  const char *path = lock_path (volume);
+  const char *path = TASK_LOCK_PATH (volume);
   int fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600), locked;
 
   if (fd == -1)
@@ -122,8 +120,10 @@ task_lock (const char *volume, bool first)
   if (strcmp (volume, PAIR_NAME) == 0)
     until_ms = UINT64_MAX;
   while ((locked = flock (fd, LOCK_EX | LOCK_NB)) == -1 &&
-         errno == EWOULDBLOCK && clock_ms () < until_ms && !run_timed_out ())
+         errno == EWOULDBLOCK && clock_ms () < until_ms && !run_timed_out ()) {
+    waiting_set_detail ("another command has %s", path);
     run_sleep_ms (POLL_MS);
+  }
   if (locked == 0)
     return fd;
   if (errno == EWOULDBLOCK)
@@ -139,23 +139,9 @@ task_lock (const char *volume, bool first)
 bool
 task_is_locked (const char *volume)
 {
-  CLEANUP_CLOSE int fd = open (lock_path (volume), O_RDONLY | O_CLOEXEC);
+  CLEANUP_CLOSE int fd = open (TASK_LOCK_PATH (volume), O_RDONLY | O_CLOEXEC);
 
   return fd != -1 && flock (fd, LOCK_SH | LOCK_NB) == -1;
-}
-
-bool
-task_is_locked_on (const char *via, const struct conf_node *node,
-                   const char *volume)
-{
-  struct remote_target target = { .via = via, .node = node, .is_quiet = true };
-  CLEANUP_FREE char *output = reach_has_ssh (node)
-    ? remote_script (&target,
-                     "[ ! -e \"$1\" ] || flock -ns \"$1\" true || echo locked",
-                     WORDS (lock_path (volume)), SECOND_MS)
-    : NULL;
-
-  return output != NULL && output[0] != '\0';
 }
 
 /* ----------------------------------------------------------- duetctl finish */

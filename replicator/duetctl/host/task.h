@@ -56,6 +56,8 @@ bool task_has_port (unsigned port);
 /* Returns the names that have a task of KIND. */
 struct strings task_list (enum task_kind kind);
 
+#define TASK_LOCK_PATH(volume) files_text ("/run/duetctl-%s.lock", volume)
+
 /* Locks the volume against other duetctl processes, and waits if it is locked.
  * FIRST is true on the node where the user has typed the command.  On the
  * second node the wait is short, because the first node waits for the result.
@@ -65,9 +67,6 @@ struct strings task_list (enum task_kind kind);
  */
 int task_lock (const char *volume, bool first);
 bool task_is_locked (const char *volume);
-/* The same on the host NODE.  A host that does not answer holds no lock. */
-bool task_is_locked_on (const char *via, const struct conf_node *node,
-                        const char *volume);
 
 /* "duetctl finish" calls this first. */
 void task_begin_finishing (void);

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # duetctl restart and upgrade find each node of a host, even if control= puts
 # its socket in another place.  upgrade restarts a node only if the plugin was
-# replaced.
+# replaced.  The hosts exclude each other.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
@@ -14,7 +14,7 @@ restarts ()
     fail "${*:2}: expected '$1': $(cat "$dir/says")"
 }
 
-start_hosts
+start_hosts peer-via=ssh
 for volume in usual moved; do
   duetctl_at alpha create $volume 16M --peer-via=ssh ||
     fail "$(cat "$dir/says")"
@@ -36,6 +36,44 @@ cp "$plugin" "$plugin.new"
 mv "$plugin.new" "$plugin"
 restarts 'usual moved' upgrade
 restarts '' upgrade
+
+# Both hosts restart their nodes at once, as under Ansible.  The times of their
+# units show that the nodes of a volume were never down together.
+down_time ()
+{
+  on_machine "$1" systemctl show "duet@$2" -P ActiveExitTimestampMonotonic \
+    -P ActiveEnterTimestampMonotonic | sort -n | xargs
+}
+for _ in 1 2 3; do
+  on_machine beta duetctl restart > "$dir/beta-says" 2>&1 &
+  other=$!
+  restarts 'usual moved' restart
+  wait $other || fail "$(cat "$dir/beta-says")"
+  for volume in usual moved; do
+    read -r stop1 start1 < <(down_time alpha $volume)
+    read -r stop2 start2 < <(down_time beta $volume)
+    ((start1 < stop2 || start2 < stop1)) ||
+      fail "both nodes of $volume were down"
+  done
+done
+
+# A command that waits says so every five seconds, with the real time.
+on_machine beta flock /run/duetctl-usual.lock sh -c \
+  'touch /run/locked; until [ -e /run/enough ]; do sleep 0.1; done' &
+other=$!
+wait_for 30 'on_machine beta test -e /run/locked' || fail 'beta has no lock'
+began=$SECONDS
+duetctl_at alpha restart usual &
+waiter=$!
+line='^  still restarting the node of usual: a command on beta has the volume'
+wait_for 60 '[ "$(grep -c "$line ([0-9]* s)$" "$dir/says")" -ge 2 ]' ||
+  fail "$(cat "$dir/says")"
+mapfile -t times < <(sed -n 's/^  still .*(\([0-9]*\) s)$/\1/p' "$dir/says")
+((times[0] <= 6 && times[1] - times[0] <= 6)) &&
+  ((times[1] <= SECONDS - began)) || fail "$(cat "$dir/says")"
+on_machine beta touch /run/enough
+wait $other
+wait $waiter || fail "$(cat "$dir/says")"
 
 # An error in the configuration stops no node.  Another error stops only one.
 conf=$(root_of alpha)/etc/duet/pair.conf
