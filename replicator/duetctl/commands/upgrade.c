@@ -123,14 +123,16 @@ notice_via (const struct volume_conf *conf)
  * a failed one needs no claim.  Renews NODE.  Returns the exit status.
  */
 static int
-claim_node (const char *path, const struct claim *claim,
-            struct node_status *node, int *lock)
+claim_node (const char *path, const char *volume, struct node_status *node,
+            int *lock)
 {
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   int status = EXIT_OK;
 
-  if (node->state.state == STATE_FAILED)
+  if (conf == NULL || node->state.state == STATE_FAILED)
     return status;
-  if ((*lock = claim_take (claim)) == -1)
+  *lock = claim_take (&(struct claim){ volume, conf->pair, notice_via (conf) });
+  if (*lock == -1)
     return EXIT_REFUSED;
   node_status_clear (node);
   *node = present_status (path, &status);
@@ -143,16 +145,15 @@ upgrade_node (const char *path, const char *volume, bool always,
 {
   int status;
   AUTO (node_status, node) = ask_for_status (path, &status);
-  CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
   CLEANUP_CLOSE int lock = -1;
 
   waiting_set_step ("restarting the node of %s", volume);
-  if (conf != NULL && node.exists && (always || node.is_replaced))
-    status = claim_node (
-      path, &(struct claim){ volume, conf->pair, notice_via (conf) }, &node,
-      &lock);
+  if (node.exists && (always || node.is_replaced))
+    status = claim_node (path, volume, &node, &lock);
   if (!node.exists || status != EXIT_OK)
     return status;
+  CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
+
   if (conf == NULL)
     return fail_with (EXIT_REFUSED,
                       "%s: not restarted, because its node would not start.",
