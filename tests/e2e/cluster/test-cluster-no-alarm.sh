@@ -58,6 +58,24 @@ replace_plugin ()
     cp nbdkit-duet-plugin.so new && mv new nbdkit-duet-plugin.so'
 }
 
+# shows_restart HOST COMMAND OTHER: a node could be back between two verdicts,
+# so it starts only after the host OTHER has shown the restart.
+shows_restart ()
+{
+  local command root units=run/systemd/system
+  root=$(root_of "$1")
+  printf '%s\n' '[Service]' \
+    "ExecStartPre=+sh -c 'while test -e /run/hold; do sleep 0.1; done'" |
+    install -D -m 644 /dev/stdin "$root/$units/duet@.service.d/x.conf"
+  on_machine "$1" sh -c 'touch /run/hold; systemctl daemon-reload'
+  calmly "$1" "$2" &
+  command=$!
+  wait_for 30 "grep -qE '^restart: (vm[12]|old) on $1$' \
+    $(root_of "$3")/root/verdicts" || fail "health has not shown the $2"
+  rm "$root/run/hold"
+  wait $command || fail "$(cat "$dir/says")"
+}
+
 # restart_and_delete HOST...: the first host deletes the volume "old".
 restart_and_delete ()
 {
@@ -67,12 +85,8 @@ restart_and_delete ()
     watch_page "$name"
   done
   replace_plugin alpha
-  calmly alpha upgrade
-  grep -q '^restart: vm[12] on alpha$' "$(root_of beta)/root/verdicts" ||
-    fail 'health has not shown the upgrade'
-  calmly beta restart
-  grep -q '^restart: vm[12] on beta$' "$(root_of alpha)/root/verdicts" ||
-    fail 'health has not shown the restart'
+  shows_restart alpha upgrade beta
+  shows_restart beta restart alpha
   calmly "$1" delete old --data --yes
   for name; do
     on_machine "$name" systemctl stop watch-page
