@@ -23,6 +23,8 @@ on_first (struct proxy_request *request, int error)
   struct proxy *proxy = request->proxy;
 
   proxy->has_answer = error == 0;
+  /* The first block of the volume may be unreadable. */
+  proxy->first_flushes = true;
   proxy->first_ms = proxy->now_us / 1000 + PROXY_RETRY_MS;
 }
 
@@ -39,11 +41,7 @@ void
 export_info_init (struct proxy *proxy)
 {
   TAILQ_INIT (&proxy->waits);
-  proxy->first = (struct proxy_request){
-    .call.kind = UPSTREAM_FLUSH,
-    .internal = true,
-    .done = on_first,
-  };
+  proxy->first = (struct proxy_request){ .internal = true, .done = on_first };
   proxy->check = (struct proxy_request){
     .call = { .kind = UPSTREAM_PREAD, .length = 1, .in = &proxy->check_byte },
     .internal = true,
@@ -57,6 +55,10 @@ export_info_init (struct proxy *proxy)
  * generation.  This applies even to the primary.  So if the backup failed
  * before the first answer, the primary would have to refuse this proxy until
  * the backup returned (docs/architecture.md, "Who may serve").
+ *
+ * The request is a flush if a client of an earlier process may still be there.
+ * Otherwise it is a read, because a node that serves alone counts a flush as a
+ * write, and the other copy would be outdated.
  */
 static void
 ask_first (struct proxy *proxy)
@@ -65,6 +67,9 @@ ask_first (struct proxy *proxy)
       proxy->first.stage != REQUEST_NEW ||
       proxy->now_us / 1000 < proxy->first_ms)
     return;
+  proxy->first.call = proxy->first_flushes || !proxy->turns.exclusive
+    ? (struct upstream_call){ .kind = UPSTREAM_FLUSH }
+    : proxy->check.call;
   if (is_duet (proxy))
     proxy_begin (proxy, &proxy->first);
   else

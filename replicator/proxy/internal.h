@@ -284,10 +284,11 @@ struct proxy {
   struct export_info info;
   /* The request "first" was answered, or is not needed.  See export-info.c. */
   bool has_answer;
-  /* The proxy's first request, a flush.  Its answer makes the proxy save the
-   * node's generation.
+  /* The proxy's first request.  Its answer makes the proxy save the node's
+   * generation.
    */
   struct proxy_request first;
+  bool first_flushes;
   uint64_t first_ms; /* earliest time to retry "first" */
   struct wait_list waits;
   /* A request that tests whether the session still works. */

@@ -87,11 +87,8 @@ turns_rebooted (struct turns *turns)
   turns->incoming_ms = 0;
 }
 
-/* Returns true if the current turn (the fencing token) is still in use: an
- * unfenced client process is connected or may reconnect, or has left writes.
- */
-static bool
-is_used (const struct turns *turns)
+bool
+turns_is_used (const struct turns *turns)
 {
   for (uint32_t i = 0; i < TURNS_PROGRAMS; i++)
     if (program_is_known (&turns->programs[i]) && !turns->programs[i].fenced)
@@ -166,7 +163,7 @@ turns_attach (struct turns *turns, struct program_id id)
   struct program *program = find (turns, id);
 
   if (!program_is_known (program)) {
-    if (!is_used (turns))
+    if (!turns_is_used (turns))
       want_turn (turns);
     *program = (struct program){ .id = id, .change = ++turns->change };
     if (program == &turns->programs[0])

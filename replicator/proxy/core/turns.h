@@ -175,6 +175,10 @@ void turns_forget_ended (struct turns *turns,
  */
 void turns_tick (struct turns *turns, bool has_silent_client, uint64_t now_ms);
 
+/* Returns true if the current turn (the fencing token) is still in use: an
+ * unfenced client process is connected or may reconnect, or has left writes.
+ */
+bool turns_is_used (const struct turns *turns);
 /* Returns a client process that is connected and not fenced, or NULL. */
 const struct program *turns_user (const struct turns *turns);
 
