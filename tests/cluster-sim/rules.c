@@ -583,11 +583,24 @@ rules_check_reported (const struct process *timer)
 
 /* ------------------------------------------------- the verdict and the gate */
 
+/* Does VOLUME lack only its copy on the host that is in maintenance? */
+static bool
+is_excused (const struct model_volume *volume)
+{
+  const json_t *state = json_object_get (world.record, "maintenance");
+  const struct host *host = world_find_host (text_at (state, "host"));
+  const struct node *server = node_find_server (volume->key);
+
+  return host != NULL && number_at (state, "until") > world.now_ms / SECOND &&
+    has_key (entry_hosts (entry_of (volume)), host->id) && server != NULL &&
+    server->host != host;
+}
+
 void
 rules_check_silence (const struct host *host, uint64_t began_ms)
 {
   model_volume_foreach (volume)
-    require (!volume->is_recorded ||
+    require (!volume->is_recorded || is_excused (volume) ||
                volume->complete_ms + REPORT_AGE_MS >= began_ms,
              "verdict: %s finds no problem, but %s or a snapshot has one copy",
              host->name, volume->name);
