@@ -42,6 +42,8 @@ get ()
 all_agree ()
 {
   local keys='map({severity, kind, subject, affects})' text
+  # The first call may join a run that the timer has begun before the change.
+  on_machine "$1" systemctl start duet-monitor
   on_machine "$1" systemctl start duet-monitor
   duetctl_at "$1" health --json || true
   mv "$dir/says" "$dir/health"

@@ -33,7 +33,7 @@ hook ()
   local operation
   for operation in "${@:2}"; do
     on_host_input "$1" $hook_file guest "$operation" begin - \
-      < "$dir/guest.xml" > "$dir/says" 2>&1 && [ ! -s "$dir/says" ] ||
+      < "$dir/guest.xml" > "$dir/says" 2>&1 && says_nothing ||
       fail "$1 $operation: $(cat "$dir/says")"
   done
 }

@@ -103,3 +103,9 @@ no_trace_of ()
 {
   [ -z "$(traces_of "$1")" ] || fail "files of $1 remain: $(traces_of "$1")"
 }
+
+# says_nothing: on a busy machine, each command may show that it still works.
+says_nothing ()
+{
+  ! grep -qv '^  still ' "$dir/says"
+}

@@ -171,7 +171,7 @@ does ()
   if [ -n "${warning:-}" ]; then
     grep -q -e "$warning" "$dir/says"
   else
-    [ ! -s "$dir/says" ]
+    says_nothing
   fi || fail "$* says: $(cat "$dir/says")"
 }
 

@@ -121,7 +121,7 @@ on_machine alpha bash -ec 'call-plugin alloc_image shop conf 5 raw undef 4096
   call-plugin activate_volume shop conf vm-5-disk-0
   call-plugin create_base shop conf vm-5-disk-0
   call-plugin activate_volume shop conf base-5-disk-0' \
-  > /dev/null 2> "$dir/says" && [ ! -s "$dir/says" ] ||
+  > /dev/null 2> "$dir/says" && says_nothing ||
   fail "$(cat "$dir/says")"
 
 # Export a disk as a stream, and import it again.
