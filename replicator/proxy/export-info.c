@@ -67,9 +67,10 @@ ask_first (struct proxy *proxy)
       proxy->first.stage != REQUEST_NEW ||
       proxy->now_us / 1000 < proxy->first_ms)
     return;
-  proxy->first.call = proxy->first_flushes || !proxy->turns.exclusive
-    ? (struct upstream_call){ .kind = UPSTREAM_FLUSH }
-    : proxy->check.call;
+  if (proxy->first_flushes || !proxy->turns.exclusive)
+    proxy->first.call = (struct upstream_call){ .kind = UPSTREAM_FLUSH };
+  else
+    proxy->first.call = proxy->check.call;
   if (is_duet (proxy))
     proxy_begin (proxy, &proxy->first);
   else
