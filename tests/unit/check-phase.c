@@ -123,6 +123,13 @@ static const char *const merges[][4] = {
   { A "dead=3s\n", A "dead=4s\n", A "dead=5s\n", A "dead=5s\n" },
   { A "pool=x /x\n", A "pool=x /x\npool=y /y\n", A B "pool=x /x\n",
     A B "pool=x /x\npool=y /y\n" },
+  /* A setting that can be repeated is added, changed and removed. */
+  { A "nbdkit=-x\n", A "nbdkit=-x\nnbdkit=-y\n", A B "nbdkit=-x\n",
+    A B "nbdkit=-x\nnbdkit=-y\n" },
+  { "nbdkit=-x\nnbdkit=-y\n", "nbdkit=-x\nnbdkit=-z\n",
+    B "nbdkit=-x\nnbdkit=-y\n", B "nbdkit=-x\nnbdkit=-z\n" },
+  { "nbdkit=-x\nnbdkit=-y\n", "nbdkit=-x\n", B "nbdkit=-x\nnbdkit=-y\n",
+    B "nbdkit=-x\n" },
 };
 
 START_TEST (an_edit_survives_a_change)

@@ -30,16 +30,20 @@ split_lines (const char *text)
   return lines;
 }
 
-/* The lines node= and pool= are repeated, so their name is a part of the key.
+/* If a setting can be repeated, its value is a part of the key.  For node= and
+ * pool=, that is only the name.
  */
 static size_t
 key_length (const char *line)
 {
-  bool has_name = strncmp (line, "node=", strlen ("node=")) == 0 ||
-    strncmp (line, "pool=", strlen ("pool=")) == 0;
+  size_t length = strcspn (line, "=");
+  struct conf_line setting = { .key = files_text ("%.*s", (int) length, line) };
 
-  return line[0] == '#' ? strlen (line)
-                        : strcspn (line, has_name ? " \t" : "=");
+  if (strcmp (setting.key, "node") == 0 || strcmp (setting.key, "pool") == 0)
+    return strcspn (line, " \t");
+  conf_identify (&setting);
+  return line[0] == '#' || option_adds_up (setting.option) ? strlen (line)
+                                                           : length;
 }
 
 /* Returns the one of LINES that has the key of LINE, or NULL. */
