@@ -679,6 +679,8 @@ void users_step (struct proxy *proxy);
 
 /* Has the proxy neither a client, nor the writes of one? */
 bool users_are_gone (const struct proxy *proxy);
+/* Does a client of the previous process still run, or may it? */
+bool users_may_return (const struct proxy *proxy);
 /* Does the proxy have clients, although the node still counts it as idle? */
 bool users_are_unreported (const struct proxy *proxy);
 

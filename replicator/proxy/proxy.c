@@ -337,7 +337,7 @@ init_state (struct proxy *proxy, char *error, size_t error_size)
                               : strerror (errno));
     return false;
   }
-  proxy->first_flushes = turns_is_used (&proxy->turns);
+  proxy->first_flushes = users_may_return (proxy);
   has_saved_state = proxy->state.client != 0;
   if (!has_saved_state)
     proxy->state.client = proxy_random_id ();

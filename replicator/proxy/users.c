@@ -73,6 +73,16 @@ proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed)
   users_save_if_due (proxy);
 }
 
+/* The turn file can still list a program that was killed. */
+bool
+users_may_return (const struct proxy *proxy)
+{
+  struct turns turns = proxy->turns;
+
+  turns_forget_ended (&turns, program_id_is_alive);
+  return turns_is_used (&turns);
+}
+
 /* A node lets an idle session in while another host has a backlog.  So such a
  * session must not carry a program's request.
  */
