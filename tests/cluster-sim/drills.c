@@ -443,6 +443,22 @@ restart_on_both_hosts (struct node *node)
            "gate: a node is restarted while another host restarts its peer");
 }
 
+/* The volume loses its name while the host of an unfinished "set" is off. */
+static void
+outlive_volume_with_task (struct node *node)
+{
+  const char *name = files_text ("%s", node->name);
+  struct host *host = node->host, *other = node->peer->host;
+  struct process *change = command (host, "set %s dead=3s --yes", name);
+
+  while (!change->is_done && disk_find (host->disk, APPLY_TASK) == NULL)
+    process_sleep (1);
+  world_cut_power (host, 20 * SECOND);
+  command_expect_success (pick (2)
+                            ? command (other, "rename %s renamed", name)
+                            : command (other, "delete %s --data --yes", name));
+}
+
 static void
 remove_dead_host_without_room (struct node *node)
 {
@@ -942,6 +958,7 @@ static const struct {
   DRILL (leave_question_open),
   DRILL (service_host),
   DRILL (restart_on_both_hosts),
+  DRILL (outlive_volume_with_task),
   DRILL (remove_dead_host_without_room),
   DRILL (remove_dead_host_beside_broken_copy),
   DRILL (restore_to_before_removal),

@@ -95,6 +95,34 @@ load_task (struct apply *apply, enum task_kind kind)
   return EXIT_OK;
 }
 
+static bool
+has_volume (const struct apply *apply)
+{
+  apply_foreach (host, apply)
+    if (survey_volume (&host->survey, apply->volume)->exists)
+      return true;
+  return false;
+}
+
+/* The task of "duetctl set" ends with the name of its volume. */
+static int
+continue_task (struct change *change, size_t machine)
+{
+  struct apply *apply = change->context;
+
+  if (apply->volume == NULL)
+    return execute (change, machine);
+  if (!step_survey (apply, NULL))
+    return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
+  if (has_volume (apply))
+    return execute (change, machine);
+  printf ("%s was deleted or renamed before it had got %s.  After a rename, "
+          "set that again.\n",
+          apply->volume, apply->setting);
+  task_end (PAIR_NAME, TASK_APPLY);
+  return EXIT_OK;
+}
+
 static int
 load_apply_task (struct change *change)
 {
@@ -135,7 +163,7 @@ apply_finish (const char *name)
 {
   (void) name;
   return resume (&(struct change_hooks){ .load = load_apply_task,
-                                         .steps[STEP_WORK] = execute });
+                                         .steps[STEP_WORK] = continue_task });
 }
 
 int
