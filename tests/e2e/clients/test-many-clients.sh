@@ -67,15 +67,16 @@ for i in range (30):
 
 warns () { node_status "$first" '.warnings[]' | grep -q "$1"; }
 
-# These clients connect and send nothing.  Wait until each has received the NBD
-# greeting or was refused.  Otherwise a queued one would take the slot that the
-# killed proxy frees.
+# These clients connect and send nothing.  Each waits for the NBD greeting or
+# its refusal, before the next one connects.  Otherwise a queued one would take
+# the slot that the killed proxy frees.  And nbdkit takes three descriptors for
+# a client before it asks the plugin.  If a burst uses them up, it leaves the
+# sockets of the last clients open without an answer.
 start_hogs '
 for i in range (200):
     hogs.append (socket.create_connection (("127.0.0.1", int (sys.argv[1]))))
-for hog in hogs:
     try:
-        hog.recv (1)
+        hogs[-1].recv (1)
     except ConnectionResetError:
         pass'
 wait_for 20 'grep -q "a client is refused.*LimitNOFILE" "$dir/$first.log"'
