@@ -437,7 +437,8 @@ struct engine_status {
   /* The peer's list is on its way, so snapshots_single may be too high. */
   bool snapshots_await_peer;
   char snapshot_receiving[SNAPSHOT_NAME]; /* being fetched; "": none */
-  uint64_t snapshot_bytes; /* disk space of this node's snapshots */
+  uint64_t snapshot_bytes;       /* disk space of this node's snapshots */
+  uint64_t snapshots_gave_way_s; /* see snapshots_scheduled_gave_way_s */
   /* Name of the snapshot that the volume is being rolled back to, if known. */
   char rollback[SNAPSHOT_NAME];
   char resize_ended[ENGINE_REASON]; /* why an enlargement has failed, or "" */

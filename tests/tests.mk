@@ -56,8 +56,8 @@ $(BUILD)/tests/check-history-story $(BUILD)/tests/check-report-pack \
   $(BUILD)/tests/check-logins $(BUILD)/tests/check-conf \
   $(BUILD)/tests/check-life $(BUILD)/tests/check-alerts \
   $(BUILD)/tests/check-gate $(BUILD)/tests/check-sender: $(BUILD)/libduetctl.a
-$(BUILD)/tests/check-cluster-record $(BUILD)/tests/check-output: \
-  $(BUILD)/libduetctl.a
+$(BUILD)/tests/check-cluster-record $(BUILD)/tests/check-output \
+  $(BUILD)/tests/check-schedule: $(BUILD)/libduetctl.a
 
 $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
     $(BUILD)/libduet-check.a

@@ -56,6 +56,7 @@ enum option_id {
   OPTION_STATE,
   OPTION_UNDO,
   OPTION_DATA,
+  OPTION_DELETED,
   OPTION_IF_UNUSED,
   OPTION_ALL,
   OPTION_VOLUMES,
@@ -200,7 +201,8 @@ bool node_commands_is_wait_condition (const char *word);
 
 /* ------------------------------------------------------------------ help */
 
-void help_show (void);
+/* The commands for recovery are listed only with SHOWS_ALL. */
+void help_show (bool shows_all);
 /* Prints the help for a command, or for a group of them.  Returns false if NAME
  * does not exist.
  */
@@ -231,6 +233,7 @@ int run_monitor (const struct command_line *line);
 int run_wait (const struct command_line *line);
 int run_switchover (const struct command_line *line);
 int run_restart (const struct command_line *line);
+int run_upgrade_hosts (const struct command_line *line);
 int run_request (const struct command_line *line);
 int run_promote (const struct command_line *line);
 int run_discard (const struct command_line *line);
@@ -253,6 +256,8 @@ int run_changes (const struct command_line *line);
 int run_rollback (const struct command_line *line);
 int run_rollback_stop (const struct command_line *line);
 int run_backup (const struct command_line *line);
+int run_schedule (const struct command_line *line);
+int run_restore (const struct command_line *line);
 int run_dump_meta (const struct command_line *line);
 int run_check (const struct command_line *line);
 
@@ -270,7 +275,13 @@ int run_discard_all (const struct command_line *line);
 int run_list (const struct command_line *line);
 int run_clients (const struct command_line *line);
 int run_create (const struct command_line *line);
+struct volume_request;
+/* The same after its arguments are read. */
+int volume_commands_create (const struct volume_request *request);
 int run_delete (const struct command_line *line);
+int run_list_deleted (const struct command_line *line);
+int run_undelete (const struct command_line *line);
+int run_purge (const struct command_line *line);
 int run_rename (const struct command_line *line);
 int run_setup (const struct command_line *line);
 int run_host (const struct command_line *line);

@@ -200,12 +200,12 @@ confirm_names (const struct command_line *line)
 }
 
 static int
-show_help_on (int count, char **words)
+show_help_on (const struct command_line *line, int count, char **words)
 {
   if (count > 1 && help_show_command (files_text ("%s %s", words[0], words[1])))
     return EXIT_OK;
   if (count == 0 || !help_show_command (words[0]))
-    help_show ();
+    help_show (is_given (line, OPTION_ALL));
   return EXIT_OK;
 }
 
@@ -245,9 +245,9 @@ run_command (struct command_line *line, int count, char **words)
   int status;
 
   if (count > 0 && strcmp (words[0], "help") == 0)
-    return show_help_on (count - 1, words + 1);
+    return show_help_on (line, count - 1, words + 1);
   if (is_given (line, OPTION_HELP))
-    return show_help_on (count, words);
+    return show_help_on (line, count, words);
   status = command_line_read_command (line, count, words);
   if (status != EXIT_OK)
     return status;

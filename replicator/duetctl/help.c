@@ -10,7 +10,7 @@
 #include "commands.h"
 #include "base/suggest.h"
 
-enum { COMMANDS_MAX = 96, OPTION_WIDTH = 17 };
+enum { COMMANDS_MAX = 128, OPTION_WIDTH = 17 };
 
 static const char *const headings[GROUPS] = {
   [GROUP_DAILY] = "Daily work",
@@ -20,18 +20,22 @@ static const char *const headings[GROUPS] = {
 };
 
 void
-help_show (void)
+help_show (bool shows_all)
 {
   const struct duetctl_command *command;
 
   printf ("Usage: duetctl [-s SOCKET] COMMAND [VOLUME] [OPTION...] [--help]; "
           "man duetctl\n");
   for (enum command_group group = 0; group < GROUPS; group++) {
+    if (group == GROUP_RECOVERY && !shows_all)
+      break;
     printf ("%s:\n", headings[group]);
     for (command = duetctl_commands; command->name != NULL; command++)
       if (command->group == group)
         printf ("  %-11s %s\n", command->name, command->summary);
   }
+  if (!shows_all)
+    printf ("For recovery: duetctl --help --all\n");
 }
 
 static void

@@ -31,8 +31,10 @@ commands+=("$4/duet/duet-start --after-install")
   commands+=('systemctl start --no-block duet-etcd.target')
 [ ! -d /run/systemd/system ] ||
   commands+=('systemctl try-restart --no-block duet-status.service')
-[ ! -d /run/systemd/system ] ||
-  commands+=('systemctl start --no-block duet-pool-check.timer')
+for timer in duet-{pool-check,snapshots,backups}.timer; do
+  [ ! -d /run/systemd/system ] ||
+    commands+=("systemctl start --no-block $timer")
+done
 for timer in duet-monitor.timer duet-verify.timer; do
   [ ! -d /run/systemd/system ] ||
     [ "$(systemctl is-enabled $timer 2> /dev/null)" = masked ] ||

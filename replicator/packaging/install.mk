@@ -24,10 +24,12 @@ SYSTEMD := $(PACKAGING)/systemd
 # These units exist once for each host.
 HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service \
   duet-cluster.service duet-status.service duet-shutdown.service \
-  duet-pool-check.service
+  duet-pool-check.service duet-snapshots.service duet-backups.service
+ALWAYS_ON_TIMERS := duet-pool-check.timer duet-snapshots.timer \
+  duet-backups.timer
 TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer \
-  duet-pool-check.timer
-ALWAYS_ON := duet-finish.service duet-pool-check.timer
+  $(ALWAYS_ON_TIMERS)
+ALWAYS_ON := duet-finish.service $(ALWAYS_ON_TIMERS)
 WITNESS_DROP_IN := duet-witness-.service.d/duet.conf
 EXAMPLES := $(wildcard docs/examples/*)
 

@@ -137,7 +137,10 @@ command_start (struct host *host, const char *line)
   job->name = job->words[2] != NULL ? job->words[2] : "";
   job->advice = json_array ();
   job->erases = strstr (line, "--data") != NULL;
-  job->keeps = strstr (line, "--keep") != NULL;
+  job->keeps = strstr (line, "--keep") != NULL ||
+    is_word (job->verb, "undelete");
+  if (is_word (job->verb, "purge"))
+    world.purged_name = job->name;
   job->changes_hosts = is_word (job->verb, "host") ||
     is_word (job->verb, "apply") || is_word (job->verb, "set");
   for (char **word = job->words; *word != NULL; word++)

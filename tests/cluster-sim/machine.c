@@ -10,6 +10,7 @@
 #include <sys/fsuid.h>
 #include <sys/param.h>
 #include <sys/socket.h>
+#include <sys/xattr.h>
 #include <time.h>
 
 #include "system.h"
@@ -116,6 +117,16 @@ SUCCEEDS (pthread_create, pthread_t *thread UNUSED,
           const pthread_attr_t *attributes UNUSED, void *(*run) (void *) UNUSED,
           void *argument UNUSED)
 SUCCEEDS (pthread_detach, pthread_t thread UNUSED)
+
+/* The disks have no extended attributes. */
+FAILS (lsetxattr, const char *path UNUSED, const char *name UNUSED,
+       const void *value UNUSED, size_t size UNUSED, int flags UNUSED)
+
+WRAP (ssize_t, lgetxattr, const char *path UNUSED, const char *name UNUSED,
+      void *value UNUSED, size_t size UNUSED)
+{
+  return system_fail (ENOSYS);
+}
 
 /* No code may reach the real network, or start a real process. */
 FAILS (socket, int domain UNUSED, int type UNUSED, int protocol UNUSED)

@@ -45,6 +45,14 @@ run_at_copy (const char *words)
 }
 
 static struct process *
+after_deletion (const char *words)
+{
+  command_await (
+    command (any_running_host (), "delete %s --yes", subject.name));
+  return run_anywhere (words);
+}
+
+static struct process *
 run_for_host (const char *words)
 {
   const char *name = own_host ()->name;
@@ -114,6 +122,8 @@ static const struct {
 } operations[] = {
   { "create", run_anywhere, "create @ 1M" },
   { "delete", run_anywhere, "delete @ --data --yes" },
+  { "undelete", after_deletion, "undelete @" },
+  { "purge", after_deletion, "purge @ --yes" },
   { "rename", run_anywhere, "rename @ other" },
   { "set", run_anywhere, "set @ dead=3s --yes" },
   { "set", run_anywhere, "set dead=2s --yes" },
@@ -135,6 +145,7 @@ static const struct {
   { "pool replace", replace_pool, "--timeout=100" },
   { "restart", run_at_copy, "restart @" },
   { "upgrade", run_at_copy, "upgrade @" },
+  { "upgrade", run_anywhere, "upgrade --hosts" },
   { "switchover", run_at_copy, "switchover @" },
   { "pause", run_at_copy, "pause @" },
   { "resume", run_at_copy, "resume @" },
@@ -160,6 +171,7 @@ static const char *const unmodelled[] = {
   "release",
   /* Requests that a modelled node answers only in part. */
   "resize",
+  "restore",
   "snapshot",
   "verify",
   "promote",

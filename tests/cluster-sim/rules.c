@@ -117,6 +117,10 @@ check_content (const struct model_volume *volume, unsigned block,
 static void
 check_volume_content (struct model_volume *volume, const char *path)
 {
+  /* The administrator has given this data up. */
+  if (!volume->is_recorded && world.purged_name != NULL &&
+      is_word (volume->name, world.purged_name))
+    path = NULL;
   for (unsigned i = 0; i < BLOCKS; i++)
     check_content (volume, i, &volume->writes[i], path);
   for (unsigned i = 0; i < MODEL_SNAPSHOTS; i++)
@@ -221,7 +225,9 @@ is_command (const struct job *job, const char *verb, const char *name)
 static void
 note_added (struct job *job, struct model_volume *volume, const char *name)
 {
-  require (is_command (job, "create", name), "record: %s appears", name);
+  require (is_command (job, "create", name) ||
+             is_command (job, "undelete", name),
+           "record: %s appears", name);
   model_volume_foreach (other) {
     require (!other->is_recorded || strcmp (other->name, name) != 0,
              "record: two volumes are called %s", name);

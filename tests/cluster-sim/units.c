@@ -226,6 +226,11 @@ systemctl_boot (struct process *process)
   return EXIT_OK;
 }
 
+WRAP (bool, unit_state_is_replaced, const char *unit UNUSED)
+{
+  return false;
+}
+
 WRAP (struct counts, unit_state_main_pids, struct strings units)
 {
   struct counts pids = {};

@@ -222,6 +222,7 @@ extern struct model_world {
   json_t *record;
   struct model_etcd *etcd;
   /* A process that changes something wakes this address before each step. */
+  const char *purged_name; /* of the last "duetctl purge", or NULL */
   bool is_stepping;
 } world;
 

@@ -37,7 +37,7 @@ from pair import NODES, Failure, Pair
 from world import MIB, Profile, World
 
 TIB = 1 << 40
-FOLDERS = ('conf', 'full', 'chain', 'nightly')
+FOLDERS = ('conf', 'full', 'chain')
 # The limit makes transfers of snapshots long enough to be interrupted.
 RESYNC_RATE = '32M'
 
@@ -57,7 +57,7 @@ WEIGHTS: dict[steps_fault.Step, int] = {
     steps_snapshot.create: 6, steps_snapshot.create_many: 1,
     steps_snapshot.delete: 4, steps_snapshot.release: 2, steps_snapshot.read: 3,
     steps_snapshot.roll_back: 3,
-    steps_backup.full: 1, steps_backup.incremental: 3, steps_backup.nightly: 2,
+    steps_backup.full: 1, steps_backup.incremental: 3,
     steps_backup.jump_clock: 1,
     steps_fault.kill: 4, steps_fault.kill_both: 1, steps_fault.revive: 2,
     steps_fault.switch_over: 1, steps_fault.kill_in_deletion: 2,

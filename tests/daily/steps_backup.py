@@ -2,7 +2,6 @@
 """Steps that make, interrupt, resume and restore backups."""
 
 import contextlib
-import glob
 import os
 import signal
 import subprocess
@@ -14,8 +13,7 @@ from model import Snapshot
 from pair import NODES, Failure
 from world import World
 
-CHAIN_MAX = 7  # also that of the script for nightly backups
-NIGHTLY_SCRIPT = 'docs/examples/duet-backup'
+CHAIN_MAX = 7
 
 
 def _restore(world: World, file: str, image: Image) -> None:
@@ -88,37 +86,3 @@ def incremental(world: World) -> None:
 def jump_clock(world: World) -> None:
     world.pair.clock_offset = world.random.choice(
         [0, 0, 86400, -86400, 3650 * 86400, -3650 * 86400])
-
-
-def nightly(world: World) -> None:
-    """Runs the example script.  Sometimes a first run is killed."""
-    def files() -> list[str]:
-        return sorted(glob.glob(world.pair.path('nightly/*/*.qcow2')))
-
-    def name_of(file: str) -> str:
-        return os.path.basename(file).removesuffix('.qcow2')
-
-    world.ensure_in_sync()
-    world.pair.clock_offset += 86400
-    argv = [NIGHTLY_SCRIPT, 'disk', world.pair.path('nightly')]
-    if world.random.random() < 0.3:
-        _interrupt(world, argv)
-    before = files()
-    world.pair.run(*argv).expect()
-    after = files()
-    if set(after) - set(before) != {after[-1]}:
-        raise Failure(f'expected one new nightly backup: {before}, {after}')
-    if len(after) < min(len(before), 3):
-        raise Failure(f'too many backups were deleted: {before}, {after}')
-    base = world.model.find(name_of(before[-1])) if before else None
-    if base:
-        chain = os.path.dirname(before[-1])
-        if (os.path.dirname(after[-1]) != chain and
-                len(glob.glob(chain + '/*.qcow2')) < CHAIN_MAX):
-            raise Failure(f'the incremental backup since {base.name} failed')
-    _restore(world, after[-1], world.model.volume)
-    older = [snapshot for snapshot in world.model.snapshots
-             if snapshot.name.startswith('nightly-')]
-    world.adopt(name_of(after[-1]), 'a').released = True
-    for snapshot in older:
-        world.model.delete(snapshot, connected=True)

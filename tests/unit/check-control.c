@@ -188,7 +188,7 @@ START_TEST (status_has_the_keys_and_values)
     " \"written_alone\": false, \"overrules\": false,"
     " \"unconfirmed\": false, \"missing_file\": null,"
     " \"snapshots\": {\"count\": 0, \"lost\": 0, \"disk_bytes\": 0,"
-    "  \"damaged\": 0,"
+    "  \"damaged\": 0, \"gave_way\": 0,"
     "  \"one_copy\": 0, \"one_copy_names\": \"\", \"receiving\": null, "
     " \"awaits_peer\": false, \"rollback\": null}, \"mirrors\": []}",
     0, NULL);

@@ -4,7 +4,9 @@
  */
 #include "check-suite.h"
 #include "splitmix.h"
-#include "duetctl/mirror/retain.c"
+#include "base/retain.c"
+#include "duetctl/mirror/mirror.h"
+#include "duetctl/mirror/spans.h"
 
 enum { START_S = 20000 * DAY_S };
 
@@ -17,7 +19,7 @@ struct history {
 
 /* Adds a state at the real time NOW_S, and removes those that expire. */
 static void
-add_state (struct history *history, struct mirror_rules rules, uint64_t now_s,
+add_state (struct history *history, struct retain_rules rules, uint64_t now_s,
            uint64_t date)
 {
   struct retain_state *states = history->states;
@@ -50,7 +52,8 @@ has_state (const struct history *history, uint64_t first_s, uint64_t last_s)
 
 START_TEST (a_month_of_rounds)
 {
-  struct mirror_rules rules = retain_parse ("hourly=24, daily=14");
+  struct retain_rules rules = retain_parse ("hourly=24, daily=14",
+                                            MIRROR_STATES_MAX);
   struct history history = { .count = 0 };
   uint64_t end = START_S + 30 * DAY_S - 300;
 
@@ -71,7 +74,8 @@ END_TEST
  */
 START_TEST (the_pair_cannot_push_out_a_state)
 {
-  struct mirror_rules rules = retain_parse ("hourly=24,daily=14");
+  struct retain_rules rules = retain_parse ("hourly=24,daily=14",
+                                            MIRROR_STATES_MAX);
   struct history history = { .count = 0 };
   uint64_t random = (uint64_t) _i, time = START_S;
 
@@ -87,7 +91,7 @@ END_TEST
 
 START_TEST (a_pause_deletes_nothing)
 {
-  struct mirror_rules rules = retain_parse ("daily=3");
+  struct retain_rules rules = retain_parse ("daily=3", MIRROR_STATES_MAX);
   struct history history = { .count = 0 };
 
   for (uint64_t day = 0; day < 300; day += 100)
@@ -132,7 +136,7 @@ START_TEST (no_clock_breaks_a_promise)
   uint64_t hours = 2 + splitmix_next (&random) % 24;
   uint64_t days = 2 + splitmix_next (&random) % 6;
   uint64_t interval_s = 300 * (1 + splitmix_next (&random) % 6);
-  struct mirror_rules rules = { true, .hourly = hours, .daily = days };
+  struct retain_rules rules = { true, .hourly = hours, .daily = days };
   AUTO (spans, used) = {};
   AUTO (numbers, names) = {};
   struct history history = { .held_s = START_S + 7 * interval_s };
@@ -142,9 +146,9 @@ START_TEST (no_clock_breaks_a_promise)
     /* The steps come alone, or in a burst at the start of a day. */
     if (splitmix_next (&random) % (now_s % DAY_S < HOUR_S ? 3 : 200) == 0)
       error_s = choose_error_s (&random);
-    uint64_t name = retain_free_name (used, now_s + error_s);
+    uint64_t name = spans_free_name (used, now_s + error_s);
 
-    retain_use_name (&used, name, 2 * interval_s + 300);
+    spans_use_name (&used, name, 2 * interval_s + 300);
     if (lists_has_number (names, name))
       ck_abort_msg ("the name %s is used twice", mirror_time_text (name));
     vector_add (&names, name);
@@ -171,9 +175,9 @@ START_TEST (wrong_rules_are_refused)
     "hourly=24x", "yearly=1", "daily=200,hourly=41"
   };
 
-  complain_silence (true);
   for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-    ck_assert_msg (!retain_parse (wrong[i]).exists, "%s", wrong[i]);
+    ck_assert_msg (!retain_parse (wrong[i], MIRROR_STATES_MAX).exists, "%s",
+                   wrong[i]);
 }
 END_TEST
 

@@ -9,6 +9,7 @@
  * bitmap does not record writes.
  */
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -66,6 +67,7 @@ struct image {
   struct image_format {
     struct image_data {
       struct bitmaps bitmaps;
+      const char *data_file;
     } data;
   } format;
 };
@@ -80,7 +82,8 @@ static SCHEMA_STRUCT (bitmap, OBJECT, FIELD (name, "name"),
 static SCHEMA_VECTOR (bitmaps, LIST, bitmap);
 #define SELF image_data
 static SCHEMA_STRUCT (image_data, OBJECT,
-                      FIELD_OF (bitmaps, bitmaps, "bitmaps"));
+                      FIELD_OF (bitmaps, bitmaps, "bitmaps"),
+                      FIELD (data_file, "data-file", .keeps_null = true));
 #undef SELF
 #define SELF image_format
 static SCHEMA_STRUCT (image_format, OBJECT,
@@ -175,6 +178,21 @@ qcow2_open (const char *file)
               "does no other backup write this file?",
               file, nbd_get_error ());
   return nbd;
+}
+
+struct nbd_handle *
+qcow2_open_uncached (const char *file)
+{
+  CLEANUP_CLOSE int fd = open (file, O_RDONLY | O_CLOEXEC);
+
+  if (fd != -1)
+    posix_fadvise (fd, 0, 0, POSIX_FADV_DONTNEED);
+  struct nbd_handle *nbd = serve (qemu_path (file), "--read-only", "--shared=1",
+                                  LIBNBD_CONTEXT_BASE_ALLOCATION);
+
+  return nbd != NULL
+    ? nbd
+    : fail_with (NULL, "%s cannot be read: %s", file, nbd_get_error ());
 }
 
 bool
@@ -308,4 +326,27 @@ qcow2_check (const char *file, const char *label, const char *name,
         (image + 1 < chain.at + chain.count && !check_base (image, image + 1)))
       return false;
   return true;
+}
+
+static bool
+is_same_file (const char *a, const char *b)
+{
+  struct stat one, other;
+
+  return stat (a, &one) == 0 && stat (b, &other) == 0 &&
+    one.st_dev == other.st_dev && one.st_ino == other.st_ino;
+}
+
+bool
+qcow2_check_chain (struct strings paths)
+{
+  AUTO (images, chain) = read_chain (paths.at[0]);
+  bool is_same = chain.count == paths.count;
+
+  for (size_t i = 0; i < chain.count && is_same; i++)
+    is_same = is_same_file (chain.at[i].path, paths.at[i]) &&
+      chain.at[i].format.data.data_file == NULL;
+  return is_same ||
+    fail_with (false, "%s refers to other files than the earlier backups.",
+               paths.at[0]);
 }

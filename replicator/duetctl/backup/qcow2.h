@@ -32,6 +32,9 @@ bool qcow2_create (const char *file, const char *base, uint64_t size);
  */
 struct nbd_handle *qcow2_open (const char *file);
 
+/* Opens the synced FILE, so that reads reach its disk.  Returns the same. */
+struct nbd_handle *qcow2_open_uncached (const char *file);
+
 /* Call this when all data is written.  From now on, QEMU records each write to
  * FILE in a bitmap with the name LABEL.  RESUMED is true if an earlier run
  * created FILE.  Returns false after printing an error.
@@ -43,5 +46,9 @@ bool qcow2_finish (const char *file, const char *label, bool resumed);
  */
 bool qcow2_check (const char *file, const char *label, const char *name,
                   uint64_t *size);
+/* Checks that the first of PATHS needs exactly the others, in their order.  An
+ * image could name any file of this machine.  Returns like qcow2_check.
+ */
+bool qcow2_check_chain (struct strings paths);
 
 #endif /* DUET_DUETCTL_QCOW2_H */

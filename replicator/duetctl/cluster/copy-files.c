@@ -13,6 +13,7 @@
 #include "base/fileio.h"
 #include "format/zeros.h"
 #include "spares.h"
+#include "duetctl/host/metadata.h"
 
 /* The metadata is last, because it shows whose files these are. */
 static const char *const endings[] = { ".snapshots", "", SUMS_ENDING, ".duet" };
@@ -120,17 +121,11 @@ copy_files_read (const char *file, struct copy_contents *contents)
 struct reported_spare
 copy_files_measure (const char *file)
 {
-  AUTO (strings, paths) = files_glob (
-    files_text ("%s{," SUMS_ENDING ",.snapshots/*}", file));
-  struct stat data = { .st_size = 0 }, one;
-  uint64_t bytes = 0;
+  struct stat data = { .st_size = 0 };
 
   lstat (file, &data);
-  vector_foreach (path, paths)
-    if (lstat (*path, &one) == 0)
-      bytes += (uint64_t) one.st_blocks * 512;
   return (struct reported_spare){ .file = lists_copy_text (file),
-                                  .bytes = bytes,
+                                  .bytes = metadata_used_bytes (file),
                                   .size_bytes = (uint64_t) data.st_size,
                                   .written_s = data.st_mtime > 0
                                     ? (uint64_t) data.st_mtime

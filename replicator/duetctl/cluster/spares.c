@@ -2,6 +2,7 @@
 /*
  * spares.c: finds the spares of this host, and the facts for spare_decide.
  */
+#include "base/temporary-snapshots.h"
 #include "spares.h"
 
 #include <fnmatch.h>
@@ -12,6 +13,7 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
+#include "duetctl/volume/deleted.h"
 
 struct spare {
   char key[ID_TEXT], file[PATH_MAX];
@@ -82,6 +84,7 @@ static bool
 is_users (const struct snapshot_label *label)
 {
   return strncmp (label->name, MOVE_SNAPSHOT, strlen (MOVE_SNAPSHOT)) != 0 &&
+    !snapshot_is_scheduled (label->name) &&
     fnmatch ("mirror.*.*-*-*T*:*:*Z", label->name, 0) != 0;
 }
 
@@ -374,25 +377,11 @@ describe (const struct cluster *cluster, const struct spare *spare,
 static void
 add_named (const struct cluster *cluster, struct reported_spares *list)
 {
-  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  AUTO (strings, files) = find_files (cluster, "*.img");
-  AUTO (strings, used) = {};
+  AUTO (pairs, files) = deleted_find_files (cluster->pair);
 
-  if (!volumes_list (&volumes))
-    return;
-  for (size_t i = 0; i < volumes.count; i++) {
-    const struct volume *volume = &volumes.list[i];
-    CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
-
-    if (file != NULL && !conf_is_elsewhere (volume->conf))
-      lists_add_text (&used, "%s", file);
-  }
   vector_foreach (file, files) {
-    if (lists_has_text (used, *file) ||
-        !files_exists (files_text ("%s.duet", *file)))
-      continue;
-    struct reported_spare item = copy_files_measure (*file);
-    char *name = lists_copy_text (basename (*file));
+    struct reported_spare item = copy_files_measure (file->key);
+    char *name = lists_copy_text (basename (file->key));
 
     *strrchr (name, '.') = '\0';
     item.key = lists_copy_text ("");
@@ -437,15 +426,7 @@ spares_of_cluster (const struct cluster *cluster)
 char *
 spares_format (const struct reported_spare *spare)
 {
-  enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
-  uint64_t now_s = (uint64_t) time (NULL), then_s = spare->written_s;
-  uint64_t age_s = now_s > then_s ? now_s - then_s : 0;
-  uint64_t unit_s = age_s >= 2 * DAY ? DAY : age_s >= 2 * HOUR ? HOUR : MINUTE;
-
-  return format_text ("%s:%s (%s, last written %" PRIu64 " %s ago)",
-                      spare->host, spare->file, SIZE_OF (spare->bytes),
-                      age_s / unit_s,
-                      unit_s == DAY      ? "days"
-                        : unit_s == HOUR ? "hours"
-                                         : "min");
+  return format_text ("%s:%s (%s, last written %s)", spare->host, spare->file,
+                      SIZE_OF (spare->bytes),
+                      format_ago (spare->written_s, (char[SIZE_TEXT]){ "" }));
 }

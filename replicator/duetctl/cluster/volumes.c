@@ -337,10 +337,11 @@ wanted_hosts (const struct cluster *cluster, const struct work *work,
     return false;
   for (int i = 0; i < cluster->view.host_count; i++) {
     if (volume->is_blocked[i] && !request->keep)
-      return fail_with (false,
-                        "%s.img is left from a deleted volume on %s.  Use "
-                        "--keep to continue with it, or delete the file.",
-                        request->name, view_name (cluster, i));
+      return fail_with (
+        false,
+        "%s.img is left from a deleted volume on %s.  Bring "
+        "it back with duetctl undelete %s, or delete it with duetctl purge %s.",
+        request->name, view_name (cluster, i), request->name, request->name);
     if (volume->is_blocked[i] && request->hosts == NULL)
       lists_add_text (names, "%s", view_name (cluster, i));
     volume->is_blocked[i] = false;

@@ -74,6 +74,8 @@ audit_changes_something (const struct command_line *line)
     return is_given (line, OPTION_ACCEPT);
   if (line->command->run == run_set)
     return line->setting != NULL;
+  if (line->command->run == run_restore)
+    return line->words[1] != NULL;
   return !is_routine (line) && !audit_only_reads (line->command);
 }
 

@@ -159,7 +159,7 @@ run_host (const struct command_line *line)
 
   if (!commands_needs_text (line, true, AS (view_hosts, &list)))
     return EXIT_OK;
-  AUTO (table, table) = table_new ("HOST,STATE,COPIES,ETCD");
+  AUTO (table, table) = table_new ("HOST,STATE,COPIES,ETCD,RELEASE");
 
   vector_foreach (host, list)
     table_add_row (
@@ -168,8 +168,9 @@ run_host (const struct command_line *line)
              host->has_copies ? files_text ("%" PRIu64, host->copies) : "?",
              !host->knows_member ? "?"
                : host->is_member ? "member"
-                                 : "-"));
-  table_print (stdout, table, "llrl", 0);
+                                 : "-",
+             format_or_dash (host->version)));
+  table_print (stdout, table, "llrll", 0);
   maintenance_print (&cluster.record.maintenance);
   return is_open ? EXIT_OK : EXIT_UNREACHABLE;
 }

@@ -6,6 +6,7 @@
 #include <glib.h>
 
 #include "conf/inherit.h"
+#include "conf/schedules.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/cluster/etcd-move.h"
 #include "duetctl/commands.h"
@@ -56,8 +57,8 @@ check_setting (const char *volume, const char *setting)
                       key);
   /* A host without a copy does not get the line, but runs a proxy. */
   if (volume != NULL &&
-      (line.table != &node_table || !inherit_is_inherited (key) ||
-       converge_needs_both (setting)))
+      ((line.table != &node_table && line.option->check != schedules_check) ||
+       !inherit_is_inherited (key) || converge_needs_both (setting)))
     return fail_with (false,
                       "set: %s= cannot change for one volume while it runs.  "
                       "To change it for all, leave out the volume.",

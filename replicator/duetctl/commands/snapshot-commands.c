@@ -2,6 +2,7 @@
 /*
  * snapshot-commands.c: the arguments and the output of "duetctl snapshot".
  */
+#include "base/temporary-snapshots.h"
 #include "duetctl/output/table.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/claim.h"
@@ -144,6 +145,11 @@ run_snapshot_create (const struct command_line *line)
   int status;
   AUTO (snapshot_created, done) = {};
 
+  if (snapshot_is_scheduled (name))
+    return fail_with (EXIT_USAGE,
+                      "%s: such names belong to the schedules, which delete "
+                      "their snapshots.  Choose another name.",
+                      name);
   if (volumes != NULL)
     done = snapshot_group_create (volumes, name, &status);
   else /* the answer of a single node has no parts */

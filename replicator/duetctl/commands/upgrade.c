@@ -4,9 +4,11 @@
  * the present configuration.  A node is only restarted while its peer serves
  * and both copies are in sync, so that clients see no more than a switchover.
  * A claim keeps the same command on another host from taking that peer away.
+ * "duetctl upgrade" continues with the proxies, and with a member of etcd.
  * "duetctl restart" also restarts a node that needs it and serves no client.
  */
 #include "duetctl/cluster/cluster.h"
+#include "duetctl/cluster/etcd-upgrade.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/await.h"
 #include "duetctl/host/claim.h"
@@ -16,7 +18,9 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/running-nodes.h"
 #include "duetctl/host/task.h"
+#include "duetctl/host/unit-state.h"
 #include "duetctl/output/waiting.h"
+#include "version.h"
 
 /* How long to wait for a node to answer and to connect to its peer. */
 enum { START_MS = 60000 };
@@ -189,13 +193,13 @@ upgrade_node (const char *path, const char *volume, bool always,
   return status;
 }
 
-/* Is this a host of a cluster that has no copy of any volume? */
+/* Is this a host of a pair or cluster that has no copy of any volume? */
 static bool
 is_without_copies (void)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
 
-  if (!cluster_exists () || !volumes_list (&volumes))
+  if (!is_volume (PAIR_NAME) || !volumes_list (&volumes))
     return false;
   for (size_t i = 0; i < volumes.count; i++)
     if (!conf_is_elsewhere (volumes.list[i].conf))
@@ -244,6 +248,27 @@ restart_running (const char *pattern, bool always, struct restarts *restarts)
   return first;
 }
 
+/* A reload keeps the clients connected.  Returns the exit status. */
+static int
+upgrade_proxies (void)
+{
+  CLEANUP_VOLUMES struct volumes volumes = {};
+  bool is_done = volumes_list (&volumes);
+
+  for (size_t i = 0; i < volumes.count; i++) {
+    const char *name = volumes.list[i].name;
+
+    if (!unit_state_is_replaced (PROXY_UNIT (name)))
+      continue;
+    waiting_set_step ("reloading the proxy of %s", name);
+    if (units_reload_proxy_patiently (name))
+      printf ("%s: its proxy runs %s\n", name, duet_version);
+    else
+      is_done = false;
+  }
+  return is_done ? EXIT_OK : EXIT_REFUSED;
+}
+
 /* Restarts the node that VOLUME or -s selects.  If neither is given, restarts
  * all nodes on this machine.  "upgrade" skips those with the installed version.
  */
@@ -267,10 +292,15 @@ run_restart (const struct command_line *line)
   }
   else if (line->socket != NULL || volumes_check_access ())
     status = restart_running (line->socket, always, &restarts);
+  if (!always && line->volume == NULL && line->socket == NULL) {
+    status = status == EXIT_OK ? upgrade_proxies () : status;
+    status = status == EXIT_OK ? etcd_upgrade_member () : status;
+  }
   /* The other host may have refused a task while this one had 0.8. */
   if (!always && line->socket == NULL && is_volume (PAIR_NAME))
     task_finish_later ();
-  if (restarts.is_done)
+  if (restarts.is_done && !remote_is_called () &&
+      !is_given (line, OPTION_HOSTS))
     printf ("Now run the same command on the %s.\n",
             cluster_exists () ? "next host" : "other node");
   return status;

@@ -61,6 +61,12 @@ change_volume (enum request_kind kind, const struct volume_request *request)
   return request->second ? carry_out (request) : change_volumes (&work);
 }
 
+int
+volume_commands_create (const struct volume_request *request)
+{
+  return change_volume (REQUEST_CREATE, request);
+}
+
 /* Parses TEXT, the value of --number (the volume's port offset).  If the value
  * is invalid, prints an error and returns false.
  */

@@ -5,6 +5,7 @@
 #include "metadata.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include "base/fileio.h"
 #include "duetctl/record/cluster-record.h"
@@ -41,6 +42,20 @@ metadata_read (const struct volume_conf *conf, const char *file,
    */
   errno = reason == META_EMPTY ? ENOENT : EINVAL;
   return reason == META_OK;
+}
+
+uint64_t
+metadata_used_bytes (const char *file)
+{
+  AUTO (strings, paths) = files_glob (
+    files_text ("%s{," SUMS_ENDING ",.snapshots/*}", file));
+  struct stat one;
+  uint64_t bytes = 0;
+
+  vector_foreach (path, paths)
+    if (lstat (*path, &one) == 0)
+      bytes += (uint64_t) one.st_blocks * 512;
+  return bytes;
 }
 
 /* Returns 0 if the copy has no valid metadata. */

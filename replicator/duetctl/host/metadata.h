@@ -19,6 +19,9 @@
 bool metadata_read (const struct volume_conf *conf, const char *file,
                     struct gen_record *record);
 
+/* Returns the space of the copy with the data FILE, with its snapshots. */
+uint64_t metadata_used_bytes (const char *file);
+
 /* Writes VOLUME.node, unless that file exists or the copy has no metadata.
  * These three functions return false after printing an error.
  */

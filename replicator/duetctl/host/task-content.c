@@ -12,7 +12,8 @@ SCHEMA_STRUCT (
   FIELD_CONTENT (from, "from", OR_NULL), FIELD (format, "format", OR_NULL),
   FIELD (peer_via, "peer_via", OR_NULL), FIELD (keeps, "keep", .always = true),
   FIELD (is_second, "second", .always = true),
-  FIELD (number, "number", .always = true), FIELD (pool, "pool", OR_NULL));
+  FIELD (number, "number", .always = true), FIELD (pool, "pool", OR_NULL),
+  FIELD_OF (pairs, settings, "settings"));
 #undef SELF
 #define SELF task_deletion
 SCHEMA_STRUCT (task_deletion, OBJECT, FIELD_EXISTS (exists),

@@ -19,6 +19,7 @@ struct task_peer {
 struct task_creation {
   bool exists;
   const char *size, *from, *format, *pool, *peer_via;
+  struct pairs settings;
   long number;
   bool keeps, is_second;
 };

@@ -4,6 +4,7 @@
  */
 #include "unit-state.h"
 
+#include <glib.h>
 #include <systemd/sd-bus.h>
 
 #include "files.h"
@@ -87,4 +88,14 @@ unit_state_is_masked (const char *unit)
     WORDS ("systemctl", "show", "-P", "LoadState", unit), "", true, SHOW_MS);
 
   return state != NULL && strstr (state, "masked") != NULL;
+}
+
+bool
+unit_state_is_replaced (const char *unit)
+{
+  AUTO (counts, pids) = unit_state_main_pids ((struct strings){ &unit, 1 });
+  CLEANUP_FREE char *program = g_file_read_link (
+    files_text ("/proc/%" PRIu64 "/exe", lists_get_count (pids, unit)), NULL);
+
+  return program != NULL && g_str_has_suffix (program, " (deleted)");
 }

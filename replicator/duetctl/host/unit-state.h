@@ -15,6 +15,8 @@ struct counts unit_state_main_pids (struct strings units);
  * if there is no such process.
  */
 struct strings unit_state_command (long pid);
+/* Does UNIT run a program whose file an upgrade has replaced? */
+bool unit_state_is_replaced (const char *unit);
 bool unit_state_is_masked (const char *unit);
 
 #endif /* DUET_DUETCTL_UNIT_STATE_H */

@@ -4,7 +4,7 @@
  * trusted: it can add states, but only expire.c removes them.
  */
 #include "catalog.h"
-#include "retain.h"
+#include "spans.h"
 #include "sender.h"
 #include "source-login.h"
 
@@ -304,7 +304,7 @@ free_name (const struct entry_list *group, uint64_t time)
 {
   for (size_t i = 0; i < group->count;) {
     const struct entry *entry = group->at[i];
-    uint64_t free = retain_free_name (entry->used, time);
+    uint64_t free = spans_free_name (entry->used, time);
     bool is_kept = lists_has_number (entry->states, free);
 
     vector_foreach (segment, entry->segments)
@@ -328,7 +328,7 @@ catalog_name_state (const struct mirror *mirror, const struct entry_list *group,
       free_name (group, pair_time) == pair_time)
     name = pair_time;
   entry_foreach (entry, group)
-    retain_use_name (&entry->used, name, gap_s (mirror));
+    spans_use_name (&entry->used, name, gap_s (mirror));
   return name;
 }
 

@@ -64,7 +64,7 @@ struct entry {
   struct numbers compared; /* those that were compared in full */
   struct counts born;      /* by name: the run time at the creation */
   struct pairs kept_for;   /* by name: the copy of its group that needs it */
-  struct spans used;       /* the names of earlier states (retain.h) */
+  struct spans used;       /* the names of earlier states (spans.h) */
   const char *warning;     /* NULL, or what is missing in the newest state */
   uint64_t made;    /* what the clock showed for the newest state, or 0 */
   uint64_t damaged; /* the number of damaged states */

@@ -4,11 +4,10 @@
  * --data", only this file deletes states.
  */
 #include "catalog.h"
-#include "retain.h"
 
 enum { NOTICE_S = 3 * 24 * 3600 };
 
-static const struct mirror_rules *
+static const struct retain_rules *
 rules_of (const struct mirror *mirror)
 {
   return &catalog_settings (mirror)->retain;
@@ -32,7 +31,7 @@ born_s (const struct mirror *mirror, struct entry *entry, uint64_t time,
  */
 static struct numbers
 choose (const struct mirror *mirror, struct entry *entry,
-        const struct mirror_rules *rules, uint64_t run_s)
+        const struct retain_rules *rules, uint64_t run_s)
 {
   struct numbers times = entry->states, kept = {};
   size_t count = times.count;
@@ -61,7 +60,7 @@ size_t
 expire_count (const struct mirror *mirror,
               const struct mirror_settings *settings)
 {
-  const struct mirror_rules *rules = &settings->retain, none = {};
+  const struct retain_rules *rules = &settings->retain, none = {};
   const struct mirror_settings *old = catalog_settings (mirror);
   bool selects = settings->selects &&
     !(old->selects &&

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * mirror.c: opens and locks a mirror, and names its states.
+ * mirror.c: opens and locks a mirror.
  */
 #include <errno.h>
 #include <sys/file.h>
 
 #include "catalog.h"
 #include "duetctl/migrate/migrate.h"
-
-#define TIME_FORMAT "%Y-%m-%dT%H:%M:%SZ"
 
 enum { LOCK_MS = 10 * 60 * 1000, POLL_MS = 20 };
 
@@ -142,28 +140,4 @@ mirror_is_wanted (const struct mirror *mirror)
                              LOCK_EX | LOCK_NB);
 
   return wanted == NULL || fclose (wanted) != 0;
-}
-
-/* ------------------------------------------------------------------ names */
-
-const char *
-mirror_format_time (uint64_t time, char text[MIRROR_TIME])
-{
-  struct tm utc;
-
-  if (gmtime_r (&(time_t){ (time_t) time }, &utc) == NULL ||
-      strftime (text, MIRROR_TIME, TIME_FORMAT, &utc) == 0)
-    strcpy (text, "-");
-  return text;
-}
-
-uint64_t
-mirror_time_of (const char *text)
-{
-  struct tm utc = { 0 };
-  const char *end = strptime (text, TIME_FORMAT, &utc);
-
-  return end != NULL && *end == '\0' && timegm (&utc) > 0
-    ? (uint64_t) timegm (&utc)
-    : 0;
 }

@@ -18,7 +18,6 @@
 
 enum {
   MIRROR_NAME = 25,  /* longest name, with its zero byte */
-  MIRROR_TIME = 32,  /* the name of a state */
   MIRROR_FORMAT = 2, /* of the catalog */
   MIRROR_VOLUMES_MAX = 200,
   MIRROR_STATES_MAX = 240, /* leaves room for held states */
@@ -73,11 +72,8 @@ void mirror_unlock (struct mirror *mirror);
 bool mirror_is_wanted (const struct mirror *mirror);
 
 /* The name of a state is its time in UTC, such as 2026-03-01T12:00:05Z. */
-#define mirror_time_text(time) \
-  mirror_format_time (time, (char[MIRROR_TIME]){ "" })
-const char *mirror_format_time (uint64_t time, char text[MIRROR_TIME]);
-/* Returns 0 if TEXT is not the name of a state. */
-uint64_t mirror_time_of (const char *text);
+#define mirror_time_text(time) UTC_OF (time)
+#define mirror_time_of(text)   format_read_utc (text)
 
 /* ---------------------------------------------------------------- commands */
 

@@ -12,24 +12,19 @@
 #include "entry.h"
 #include "source.h"
 
-/* "duetctl create" chooses these again. */
-#define CHOSEN \
-  "node,placement,size,existing,moved,link-port,nbd-port,http,proxy-http"
 #define RESTORED                                                               \
   "takeover,clients,primary,primary-delay,overruled,overruled-keep,when-full," \
   "beat,dead,resync-rate,durability,flush-after,flush-every,lease,grace,"      \
   "cache,same-host,proxy-connections,proxy-timeout,proxy-give-up"
 
-struct pairs
-settings_of (const struct volume_conf *conf, bool all)
+static struct pairs
+all_lines (const struct volume_conf *conf)
 {
-  AUTO (strings, chosen) = lists_split (CHOSEN);
   struct pairs lines = {};
 
   for (const struct conf_line *line = conf->lines;
        line < conf->lines + conf->count; line++)
-    if (line->path == conf->path &&
-        (all || !lists_has_text (chosen, line->key)))
+    if (line->path == conf->path)
       lists_set (&lines, line->key, line->value);
   return lines;
 }
@@ -84,8 +79,8 @@ restore (const char *name, struct pairs settings, const char *via)
   const struct conf_node *peer = volume_other_node (conf);
   if (conf == NULL)
     return true;
-  AUTO (pairs, old) = settings_of (conf, true);
-  AUTO (pairs, new) = settings_of (conf, true);
+  AUTO (pairs, old) = all_lines (conf);
+  AUTO (pairs, new) = all_lines (conf);
 
   add_restorable (&new, settings);
   return schema_equal (AS (pairs, &old), AS (pairs, &new)) ||

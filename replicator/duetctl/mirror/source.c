@@ -5,6 +5,7 @@
  */
 #include "duetctl/host/thin-status.h"
 #include "duetctl/record/record.h"
+#include "duetctl/volume/create.h"
 #include "catalog.h"
 #include "sender.h"
 #include "source-login.h"
@@ -43,7 +44,7 @@ source_volume (const char *name, bool all, uint64_t guest)
       : guest != 0 ? format_text ("guest %" PRIu64, guest)
                    : format_text ("volume %s", name),
     .only_on = lists_copy_text (only_host (conf, pair)),
-    .settings = conf != NULL ? settings_of (conf, false) : (struct pairs){},
+    .settings = conf != NULL ? new_conf_own_settings (conf) : (struct pairs){},
     .has_settings = conf != NULL,
   };
 }

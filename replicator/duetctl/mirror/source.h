@@ -37,8 +37,6 @@ bool source_list_pair (struct mirror *mirror, struct message_volumes *list);
 
 /* -------------------------------------------------------------- settings.c */
 
-/* Returns a volume's own settings; with ALL, also its ports. */
-struct pairs settings_of (const struct volume_conf *conf, bool all);
 /* Returns the pool that these SETTINGS name. */
 const char *settings_pool (struct pairs settings);
 /* Creates a volume on the pair, with the pool and the SETTINGS that it had.  In

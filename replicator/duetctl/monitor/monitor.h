@@ -58,6 +58,12 @@ void host_check_record_one_copy (const struct volume *volume);
 /* Adds the logins of a mirror's source, and those of retired hosts. */
 void open_logins_add (struct findings *findings);
 
+/* --------------------------------------------------------- schedule-check.c */
+
+/* Adds what is wrong with the schedules of VOLUMES, which have these ROWS. */
+void schedule_check (struct findings *findings, const struct volumes *volumes,
+                     const struct volume_row *rows);
+
 /* Notes in the world's file which hosts of WORLD are down. */
 void monitor_save_absences (const struct world *world);
 /* Saves what struct saved_monitor describes. */

@@ -125,3 +125,42 @@ format_holder (struct node_holder holder, char buffer[HOLDER_TEXT])
               "; %s is refused", holder.fenced);
   return buffer;
 }
+
+#define UTC_FORMAT "%Y-%m-%dT%H:%M:%SZ"
+
+const char *
+format_utc (uint64_t seconds, char buffer[SIZE_TEXT])
+{
+  struct tm utc;
+
+  if (gmtime_r (&(time_t){ (time_t) seconds }, &utc) == NULL ||
+      strftime (buffer, SIZE_TEXT, UTC_FORMAT, &utc) == 0)
+    strcpy (buffer, "-");
+  return buffer;
+}
+
+uint64_t
+format_read_utc (const char *text)
+{
+  struct tm utc = {};
+  const char *end = strptime (text, UTC_FORMAT, &utc);
+
+  return end != NULL && *end == '\0' && timegm (&utc) > 0
+    ? (uint64_t) timegm (&utc)
+    : 0;
+}
+
+const char *
+format_ago (uint64_t seconds, char buffer[SIZE_TEXT])
+{
+  enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
+  uint64_t now_s = (uint64_t) time (NULL);
+  uint64_t age_s = now_s > seconds ? now_s - seconds : 0;
+  uint64_t unit_s = age_s >= 2 * DAY ? DAY : age_s >= 2 * HOUR ? HOUR : MINUTE;
+
+  snprintf (buffer, SIZE_TEXT, "%" PRIu64 " %s ago", age_s / unit_s,
+            unit_s == DAY      ? "days"
+              : unit_s == HOUR ? "hours"
+                               : "min");
+  return buffer;
+}

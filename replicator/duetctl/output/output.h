@@ -93,6 +93,13 @@ const char *format_rate (uint64_t rate, char buffer[RATE_TEXT]);
 /* Formats a Unix time as local "YYYY-MM-DD HH:MM", with or without seconds. */
 const char *format_time (uint64_t seconds, char buffer[SIZE_TEXT]);
 const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
+/* Formats a Unix time as "5 min ago", "3 hours ago" or "2 days ago". */
+const char *format_ago (uint64_t seconds, char buffer[SIZE_TEXT]);
+/* Formats a Unix time as 2026-03-01T12:00:05Z, which is used in names. */
+const char *format_utc (uint64_t seconds, char buffer[SIZE_TEXT]);
+#define UTC_OF(seconds) format_utc (seconds, (char[SIZE_TEXT]){ "" })
+/* Reads such a TEXT.  Returns 0 if it is none. */
+uint64_t format_read_utc (const char *text);
 /* Describes which host may write to a volume with clients=one, and since when.
  * Also names the fenced host, if there is one.
  */

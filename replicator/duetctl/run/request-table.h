@@ -36,7 +36,9 @@ ROW (LOAD, "load", STREAM, request, answer_load, NULL)
 ROW (EVENTS, "events", QUERY, history_message, answer_events, NULL)
 ROW (STORE_EVENTS, "store-events", QUERY, history_message, answer_store_events,
      NULL)
+ROW (DUE, "due", QUERY, request, answer_due, NULL)
 ROW (NOTICE, "notice", QUERY, request, answer_notice, NULL)
+ROW (RELEASE, "release", QUERY, request, answer_release, NULL)
 ROW (CHECK_MAINTENANCE, "check-maintenance", QUERY, request, service_answer,
      "host maintenance --second")
 ROW (STORE_MAINTENANCE, "store-maintenance", SILENT, service_change,
@@ -46,6 +48,8 @@ ROW (STORE_MAINTENANCE, "store-maintenance", SILENT, service_change,
 ROW (CREATE, "create", STATUS, volume_request, answer_create, NULL)
 ROW (DELETE, "delete", STATUS, volume_request, answer_delete, NULL)
 ROW (RENAME, "rename", STATUS, volume_request, answer_rename, NULL)
+ROW (DELETED, "deleted", QUERY, request, answer_deleted, NULL)
+ROW (PURGE, "purge", STATUS, volume_request, answer_purge, NULL)
 ROW (IS_EMPTY, "is-empty", STATUS, request_subject, answer_is_empty, NULL)
 ROW (ADD_POOL, "add-pool", STATUS, pool_change, answer_add_pool, NULL)
 ROW (REMOVE_POOL, "remove-pool", STATUS, pool_change, answer_remove_pool, NULL)

@@ -53,6 +53,8 @@ bool create_import (struct creation *creation);
 int new_conf_write (struct creation *creation);
 /* Only returns its text, which the caller frees. */
 char *new_conf_text (const struct creation *creation);
+/* Returns the lines of the file CONF that "duetctl create" does not choose. */
+struct pairs new_conf_own_settings (const struct volume_conf *conf);
 /* Writes the configuration again.  Returns false after printing an error. */
 bool new_conf_rewrite (struct creation *creation);
 void new_conf_report_volume_exists (const struct creation *creation);

@@ -22,6 +22,7 @@
 #include "duetctl/record/record.h"
 #include "create.h"
 #include "delete.h"
+#include "deleted.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/request.h"
@@ -167,6 +168,8 @@ delete_from_host (const char *name, const char *file, bool *with_data)
       (!delete_copy (conf, file) || !delete_default_proxy_state (name) ||
        !delete_proxy_state (conf_value (conf, "proxy-state"))))
     return false;
+  if (!*with_data)
+    deleted_keep_settings (conf, file);
   if ((path != NULL && !files_delete (path)) || !metadata_forget (name))
     return false;
   task_end (name, TASK_CREATE);

@@ -57,12 +57,12 @@ existing_check_free (const struct creation *creation)
   else if (creation->request->keep)
     return true;
   else
-    complain (
-      "%s is left from a deleted volume of this name on %s.\n"
-      "Use --keep to continue with that volume, on both nodes.  If its data "
-      "is not\n"
-      "needed, delete it, or move it away, on both nodes.",
-      creation->file, host);
+    complain ("%s is left from a deleted volume of this name on %s.\n"
+              "To bring that volume back: duetctl undelete %s\n"
+              "To delete its data: duetctl purge %s\n"
+              "If duetctl list --deleted lacks it, move the file away.",
+              creation->file, host, creation->request->name,
+              creation->request->name);
   return false;
 }
 

@@ -77,6 +77,20 @@ new_conf_text (const struct creation *creation)
   return text;
 }
 
+struct pairs
+new_conf_own_settings (const struct volume_conf *conf)
+{
+  AUTO (strings, chosen) = lists_split (
+    "node,placement,size,existing,moved,link-port,nbd-port,http,proxy-http");
+  struct pairs lines = {};
+
+  for (const struct conf_line *line = conf->lines;
+       line < conf->lines + conf->count; line++)
+    if (line->path == conf->path && !lists_has_text (chosen, line->key))
+      lists_set (&lines, line->key, line->value);
+  return lines;
+}
+
 /* Returns false after printing an error. */
 static bool
 write_conf (const struct creation *creation)

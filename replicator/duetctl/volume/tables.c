@@ -11,7 +11,7 @@ SCHEMA_STRUCT (volume_request, OBJECT, FIELD (name, "name", .is_needed = true),
                FIELD (number, "number"), FIELD (ids, "ids", .keeps_null = true),
                FIELD (if_unused, "if_unused"), FIELD (unused, "unused"),
                FIELD (attempt, "attempt"), FIELD (keep, "keep"),
-               FIELD (data, "data"));
+               FIELD (data, "data"), FIELD_OF (pairs, settings, "settings"));
 #undef SELF
 
 #define SELF pool_change

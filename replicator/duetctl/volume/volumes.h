@@ -5,6 +5,7 @@
  *   create.h     create
  *   image.h      the disk image for create --from
  *   delete.h     delete
+ *   deleted.h    what a deletion keeps
  *   rename.c     rename
  *   pool-task.c  adds and removes pools, with pool-hosts.c
  */
@@ -22,7 +23,7 @@ struct volume_request {
   const char *format;    /* format of the image; NULL: unknown */
   const char *pool;      /* for create; NULL: the default pool */
   const char *hosts;     /* for create in a cluster; NULL: it chooses */
-  struct pairs settings; /* the same: further lines by key */
+  struct pairs settings; /* for create: further lines by key */
   const char *peer_via;  /* ssh-like command to reach the peer, or NULL */
   /* Offset added to the ports in pair.conf; -1: choose a free offset. */
   long number;

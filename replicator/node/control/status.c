@@ -381,8 +381,8 @@ holder_json (const struct engine_status *status)
 static json_t *
 snapshots_json (const struct engine_status *status)
 {
-  return json_pack ("{s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:s?}", "count",
-                    number_json (status->snapshots), "damaged",
+  return json_pack ("{s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:s?}",
+                    "count", number_json (status->snapshots), "damaged",
                     number_json (status->snapshots_damaged), "lost",
                     number_json (status->snapshots_lost), "one_copy",
                     number_json (status->snapshots_single), "one_copy_names",
@@ -390,6 +390,7 @@ snapshots_json (const struct engine_status *status)
                     (int) status->snapshots_await_peer, "receiving",
                     text_or_null_json (status->snapshot_receiving),
                     "disk_bytes", number_json (status->snapshot_bytes),
+                    "gave_way", number_json (status->snapshots_gave_way_s),
                     "rollback",
                     status->view.rollback != 0 ? status->rollback : NULL);
 }

@@ -315,6 +315,7 @@ struct engine_snapshots {
   bool forgets_confirmed; /* this copy was discarded, see snapshot-missed.c */
   uint64_t disk_bytes, free_bytes; /* space used by snapshots; free space */
   bool nearly_full;
+  uint64_t gave_way_s;    /* see snapshots_scheduled_gave_way_s */
   uint32_t damaged_count; /* see snapshots_count_damaged */
   /* snapshots_rollback and snapshots_limit, as last reported to the core. */
   uint64_t rollback;

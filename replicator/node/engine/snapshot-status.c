@@ -107,6 +107,7 @@ engine_snapshot_status_locked (const struct engine *engine,
   status->snapshots = all->local.count;
   status->snapshots_damaged = all->damaged_count;
   status->snapshot_bytes = all->disk_bytes;
+  status->snapshots_gave_way_s = all->gave_way_s;
   for (uint32_t i = 0; i < all->local.count; i++)
     status->snapshots_lost += all->local.list[i].state == SNAPSHOT_LOST;
   if (status->snapshots_lost > 0)

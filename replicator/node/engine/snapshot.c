@@ -237,6 +237,14 @@ engine_poll_snapshots (struct engine *engine, bool send)
   if (nearly_full && !engine->snapshots.nearly_full)
     engine_log (engine, "%s", engine_snapshots_full_text (engine));
   engine->snapshots.nearly_full = nearly_full;
+  uint64_t gave_way_s = snapshots_scheduled_gave_way_s (
+    engine->snapshots.store);
+
+  if (gave_way_s != engine->snapshots.gave_way_s)
+    engine_log (engine,
+                "the oldest scheduled snapshots were deleted, because the disk "
+                "is nearly full");
+  engine->snapshots.gave_way_s = gave_way_s;
   if (damaged_count > engine->snapshots.damaged_count)
     engine_log (engine,
                 "old content could not be read, so snapshots of this node are "

@@ -25,6 +25,12 @@
 /* Deleted snapshots do not count against SNAPSHOTS_MAX. */
 enum { CHAIN_MAX = 2 * SNAPSHOTS_MAX };
 
+enum {
+  NEARLY_FULL_PART = 20, /* of a disk, which is free */
+  /* A file system may need this time before freed space can be used. */
+  FREEING_MS = 1000,
+};
+
 /* How far reclaim.c has come with a deleted or released snapshot. */
 struct reclaim {
   uint64_t head; /* id of the head for which this state is valid */
@@ -147,6 +153,7 @@ struct snapshots {
   /* The state of temporary.c. */
   _Atomic uint64_t freed_ms; /* when it last freed space; 0: nothing is left */
   atomic_bool gave_way;      /* see snapshots_give_way */
+  _Atomic uint64_t scheduled_s; /* see snapshots_scheduled_gave_way_s */
 
   _Atomic uint64_t wrong_pieces; /* see snapshots_wrong_pieces */
   atomic_bool any;               /* see snapshots_any */
@@ -327,6 +334,15 @@ bool temporary_may_make_room (struct snapshots *snapshots);
  * true if the write should be repeated.  The caller holds no lock.
  */
 bool temporary_make_room (struct snapshots *snapshots);
+
+/* scheduled.c */
+bool scheduled_exist (struct snapshots *snapshots);
+/* Deletes the oldest ones after a write has failed.  Returns false if there is
+ * none.  The caller holds "command".
+ */
+bool scheduled_make_room (struct snapshots *snapshots);
+/* Deletes the oldest ones if the disk is nearly full. */
+void scheduled_keep_reserve (struct snapshots *snapshots);
 
 /* reclaim.c */
 /* Does one step that needs no room.  Returns false if there is none.  The

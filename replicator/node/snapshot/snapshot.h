@@ -267,8 +267,8 @@ int snapshots_before_writes (struct snapshots *snapshots,
                              const struct snapshot_write *writes,
                              uint32_t count);
 /* Frees space, because the store's disk is full.  Temporary snapshots give way
- * first.  After that, all snapshots are marked as lost, unless they are to be
- * kept.  Returns true if the caller should repeat its write.
+ * first, and then scheduled ones.  After that, all snapshots are marked as lost,
+ * unless they are to be kept.  Returns true if the caller should repeat its write.
  */
 bool snapshots_make_room (struct snapshots *snapshots);
 /* Releases or deletes the temporary snapshots if they take the last room, which
@@ -276,6 +276,10 @@ bool snapshots_make_room (struct snapshots *snapshots);
  * true if one has given way since the last call, here or to a write.
  */
 bool snapshots_give_way (struct snapshots *snapshots);
+/* Both functions also delete scheduled snapshots.  Returns the Unix time of the
+ * last such deletion, or 0.
+ */
+uint64_t snapshots_scheduled_gave_way_s (const struct snapshots *snapshots);
 
 /* Is less than a twentieth of the snapshots' disk free, so that they may soon
  * be lost?  Sets FREE_BYTES.  False if there is no snapshot.

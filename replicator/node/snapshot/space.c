@@ -10,8 +10,6 @@
 #include "internal.h"
 #include "store/store.h"
 
-enum { NEARLY_FULL_PART = 20 };
-
 struct space
 space_measure (const struct snapshots *snapshots)
 {
@@ -95,7 +93,8 @@ space_must_keep (struct snapshots *snapshots)
   for (uint32_t i = 0; i < chain->count; i++)
     if (chain->entries[i].state == SNAPSHOT_DELETED)
       continue;
-    else if (snapshot_is_temporary (chain->entries[i].snapshot->label.name))
+    else if (snapshot_is_temporary (chain->entries[i].snapshot->label.name) ||
+             snapshot_is_scheduled (chain->entries[i].snapshot->label.name))
       has_temporary = true;
     else
       has_other = true;

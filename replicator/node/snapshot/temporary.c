@@ -15,11 +15,7 @@
 #include "base/temporary-snapshots.h"
 #include "internal.h"
 
-enum {
-  /* A file system may need this time before freed space can be used. */
-  FREEING_MS = 1000,
-  POLL_MS = 20,
-};
+enum { POLL_MS = 20 };
 
 /* The snapshots that have to give way, and their next states. */
 struct victims {
@@ -108,6 +104,7 @@ snapshots_give_way (struct snapshots *snapshots)
     give_way (snapshots, false);
     chain_unlock_command (snapshots);
   }
+  scheduled_keep_reserve (snapshots);
   return atomic_exchange (&snapshots->gave_way, false);
 }
 
@@ -117,7 +114,8 @@ temporary_may_make_room (struct snapshots *snapshots)
   struct victims victims;
 
   find_victims (snapshots, true, &victims);
-  return victims.count > 0 || snapshots->freed_ms != 0;
+  return victims.count > 0 || snapshots->freed_ms != 0 ||
+    scheduled_exist (snapshots);
 }
 
 bool
@@ -133,7 +131,7 @@ temporary_make_room (struct snapshots *snapshots)
   is_recent = snapshots->freed_ms != 0 &&
     clock_ms () < snapshots->freed_ms + FREEING_MS;
   if (!has_freed && !is_recent)
-    has_freed = give_way (snapshots, true);
+    has_freed = scheduled_make_room (snapshots) || give_way (snapshots, true);
   if (has_freed || !is_recent)
     snapshots->freed_ms = has_freed ? clock_ms () : 0;
   chain_unlock_command (snapshots);

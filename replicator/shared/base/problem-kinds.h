@@ -7,6 +7,7 @@
 #define DUET_PROBLEM_KINDS_H
 
 #define PROBLEM_AT_RISK    "states at risk"
+#define PROBLEM_BACKUP     "backup failed"
 #define PROBLEM_CHANGED    "changed outside"
 #define PROBLEM_CLIENTS    "clients refused"
 #define PROBLEM_CLOCK      "clocks differ"
@@ -18,6 +19,7 @@
 #define PROBLEM_ETCD       "etcd down"
 #define PROBLEM_FILES      "files deleted"
 #define PROBLEM_FULL       "nearly full"
+#define PROBLEM_GAVE_WAY   "snapshots gave way"
 #define PROBLEM_KEY        "key refused"
 #define PROBLEM_LATE       "mirror is late"
 #define PROBLEM_LINK       "link down"
@@ -29,6 +31,7 @@
 #define PROBLEM_PATH       "path down"
 #define PROBLEM_POOL       "pool failed"
 #define PROBLEM_RETIRED    "retired"
+#define PROBLEM_SCHEDULE   "schedule is late"
 #define PROBLEM_STALLED    "requests stall"
 #define PROBLEM_STOPPED    "stopped"
 #define PROBLEM_SUPERSEDED "superseded copy"

@@ -31,6 +31,19 @@ snapshot_is_temporary (const char *name)
     fnmatch ("mirror.*.*-*-*T*:*:*Z", name, 0) == 0;
 }
 
+/* The names of the snapshots of snapshots= and backups= end with a time.  They
+ * give way too, but later, because they cannot be repeated.
+ */
+#define SCHEDULED_SNAPSHOT "scheduled."
+#define SCHEDULED_BACKUP   "scheduled-backup."
+
+static inline bool
+snapshot_is_scheduled (const char *name)
+{
+  return fnmatch (SCHEDULED_SNAPSHOT "*-*-*T*:*:*Z", name, 0) == 0 ||
+    fnmatch (SCHEDULED_BACKUP "*-*-*T*:*:*Z", name, 0) == 0;
+}
+
 /* Must temporary snapshots give back the BYTES that they take?  Small ones may
  * stay on a nearly full disk, because a move is needed most there.
  */

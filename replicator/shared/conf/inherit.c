@@ -89,7 +89,8 @@ bool
 inherit_is_for_hosts (const char *key)
 {
   static const char *const keys[] = { "peer-via", "host-http",
-                                      "host-http-expose", NULL };
+                                      "host-http-expose", "backup-folder",
+                                      NULL };
 
   return is_listed (key, keys);
 }

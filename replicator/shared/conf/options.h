@@ -45,6 +45,8 @@ struct conf_option {
   /* The value is a list with commas.  If the option is repeated, it adds up. */
   bool has_commas;
   const char *words[OPTION_WORDS];
+  /* For a text with its own syntax.  Returns NULL, or what is wrong. */
+  const char *(*check) (const char *value);
   const char *initial; /* the default; NULL: the member stays zero */
   /* Value to show in error messages if the option has no default. */
   const char *example;

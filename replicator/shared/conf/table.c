@@ -7,6 +7,8 @@
  */
 #include "table.h"
 
+#include "schedules.h"
+
 #define KIB UINT64_C (1024)
 #define MIB (1024 * KIB)
 #define GIB (1024 * MIB)
@@ -189,6 +191,12 @@ static const struct conf_option file_options[] = {
   { "same-host", TYPE_WORD, .words = { "port", "socket" } },
   { "peer-via", TYPE_TEXT, .example = "ssh" },
   { "rebuild-after", TYPE_SECONDS, .initial = "30min" },
+  { "snapshots", TYPE_TEXT, .check = schedules_check,
+    .example = "hourly=24,daily=14" },
+  { "backups", TYPE_TEXT, .check = schedules_check,
+    .example = "daily=14,weekly=8" },
+  { "backup-folder", TYPE_TEXT, .check = schedules_check_folder,
+    .example = "/mnt/backup" },
   { "host-http", TYPE_LISTEN, .example = "127.0.0.1:17099" },
   { "host-http-expose", TYPE_YES_NO, .example = "yes" },
   { "nbdkit", TYPE_LIST, .example = "--threads=32" },

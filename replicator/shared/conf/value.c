@@ -112,6 +112,8 @@ option_parse (const struct conf_option *option, const char *value,
   *number = 0;
   if (value[0] == '\0')
     wrong = "the value is missing";
+  else if (option->check != NULL)
+    wrong = option->check (value);
   else if (option->type == TYPE_WORD) {
     *number = parse_word (option, value);
     return option_is_in_range (option, *number, why);

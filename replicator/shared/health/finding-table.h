@@ -105,6 +105,17 @@ FINDING (FINDING_POOL_IGNORES_SYNCS, 2, PROBLEM_CONF, "pool $1 on $2",
          "its ZFS dataset has sync=disabled, so a power cut loses flushed "
          "writes.  Run there: zfs set sync=standard DATASET")
 
+/* --- The schedules */
+
+FINDING (FINDING_SCHEDULE_LATE, 4, PROBLEM_SCHEDULE, "$1 on $2",
+         "they are overdue for $3.  Run on $4: systemctl status "
+         "duet-$1.timer duet-$1")
+FINDING (FINDING_GAVE_WAY, 2, PROBLEM_GAVE_WAY, "snapshots on $1",
+         "the oldest scheduled snapshots of $2 were deleted, because a pool is "
+         "nearly full.  Make room, or keep fewer: duetctl set snapshots=LIST")
+FINDING (FINDING_BACKUP_FOLDER, 2, PROBLEM_BACKUP, "backups on $1", "$2")
+FINDING (FINDING_BACKUP_FAILED, 2, PROBLEM_BACKUP, "backup of $1", "$2")
+
 /* --- A host */
 
 FINDING (FINDING_BAD_SETTINGS, 2, PROBLEM_CONF, "$1", "$2")

@@ -4,18 +4,11 @@
  */
 #include "mirror-files.h"
 
-#define SELF mirror_rules
-SCHEMA_STRUCT (mirror_rules, OBJECT, FIELD_EXISTS (exists),
-               FIELD (minutely, "minutely"), FIELD (hourly, "hourly"),
-               FIELD (daily, "daily"), FIELD (weekly, "weekly"),
-               FIELD (monthly, "monthly"));
-#undef SELF
-
 #define SELF mirror_settings
 SCHEMA_STRUCT (mirror_settings, OBJECT, FIELD_EXISTS (exists),
                FIELD (interval_s, "interval_s", KNOWN_IF (has_interval)),
                FIELD (rate, "rate", KNOWN_IF (has_rate)),
-               FIELD_OF (mirror_rules, retain, "retain"),
+               FIELD_OF (retain_rules, retain, "retain"),
                FIELD_AS (SCHEMA_NULL, takes_all, "volumes"),
                FIELD_OF (strings, volumes, "volumes", KNOWN_IF (selects)),
                FIELD_OF (strings, ids, "ids", KNOWN_IF (has_ids)),

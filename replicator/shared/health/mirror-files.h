@@ -7,12 +7,7 @@
 #define DUET_MIRROR_FILES_H
 
 #include "base/lists.h"
-
-/* How many states of each period stay; see duetctl/mirror/retain.c. */
-struct mirror_rules {
-  bool exists;
-  uint64_t minutely, hourly, daily, weekly, monthly;
-};
+#include "base/retain.h"
 
 /* MIRRORS_SETTINGS.  "duetctl mirror add" writes it.  That command also uses
  * the struct for its options, so each setting can be missing.
@@ -23,7 +18,7 @@ struct mirror_settings {
   bool has_rate, has_ids;
   bool selects, takes_all; /* --volumes has names, or is empty */
   uint64_t interval_s, rate;
-  struct mirror_rules retain;
+  struct retain_rules retain;
   struct strings volumes; /* the names that --volumes has chosen */
   struct strings ids;     /* the ids that these names have had */
   struct strings hosts;   /* only on the side that connects */
@@ -62,7 +57,6 @@ struct mirror_verified {
   const char *problem; /* or NULL */
 };
 
-SCHEMA_DECLARE (mirror_rules);
 SCHEMA_DECLARE (mirror_settings);
 SCHEMA_DECLARE (mirror_report);
 SCHEMA_DECLARE (mirror_verified);

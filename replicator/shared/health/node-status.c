@@ -245,7 +245,7 @@ SCHEMA_STRUCT (node_snapshots, OBJECT, FIELD_EXISTS (is_known),
                FIELD_SOURCE (source), FIELD (awaits_peer, "awaits_peer"),
                FIELD (count, "count"), FIELD (lost, "lost"),
                FIELD (damaged, "damaged"), FIELD (disk_bytes, "disk_bytes"),
-               FIELD (single, "one_copy"),
+               FIELD (single, "one_copy"), FIELD (gave_way_s, "gave_way"),
                FIELD (single_names, "one_copy_names"),
                FIELD (receiving, "receiving", OR_NULL),
                FIELD (rollback, "rollback", KNOWN_IF (has_rollback)));

@@ -103,7 +103,8 @@ struct node_snapshots {
   bool is_known, awaits_peer;
   const char *source;
   uint64_t count, lost, damaged, disk_bytes;
-  uint64_t single; /* with one copy */
+  uint64_t single;     /* with one copy */
+  uint64_t gave_way_s; /* when it last deleted scheduled ones for room */
   const char *single_names;
   const char *receiving; /* may be NULL */
   const char *rollback;  /* the snapshot of an unfinished one */

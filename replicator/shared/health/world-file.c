@@ -19,6 +19,7 @@ static const struct {
   [WORLD_ABSENCES] = { "\"absences\":", 0 },
   [WORLD_NOTICES] = { "\"notices\":", 0 },
   [WORLD_GUESTS] = { "\"guests\":", 0 },
+  [WORLD_BACKUPS] = { "\"backups\":", 0 },
   [WORLD_VOTERS] = { "\"voters\":", 0 },
   [WORLD_ETCD] = { "\"etcd\":", 2 * MINUTE_MS },
   [WORLD_NAMES] = { "\"names\":", 0 },

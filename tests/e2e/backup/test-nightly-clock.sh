@@ -1,35 +1,30 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The nightly backup continues a chain that the script's first version began.
-# The clock is years ahead on one night and years behind on another.  Each
-# backup is still kept and can be restored, and the oldest are deleted first.
+# The clock is years ahead on one night and years behind on another.  Backups
+# and snapshots are still made each night, and the oldest are deleted first.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/nightly-functions.sh
 
-start_volume
-CHAINS=2
-printf '#!/bin/sh\nexec /bin/date -d "$CLOCK" "$@"\n' > "$dir/bin/date"
-chmod +x "$dir/bin/date"
+# expect_snapshots DATE...
+expect_snapshots ()
+{
+  ctl a snapshot list --json
+  [ "$(jq -r '[.snapshots[].name | select(test("^scheduled-") | not) |
+      sub("^scheduled.(?<day>.*)T.*"; .day)] | join(" ")' "$dir/says")" = \
+    "$*" ] || fail "expected $*: $(cat "$dir/says")"
+}
 
-first=nightly-2026-12-01T023000
-mkdir "$dir/nightly/$first"
-ctl a snapshot create "$first" || fail "$(cat "$dir/says")"
-"$DUETCTL" backup "$first" "$dir/nightly/$first/$first.qcow2" disk
-ctl a snapshot release "$first" || fail "$(cat "$dir/says")"
-nbdcopy "$(node_uri a)" "$dir/$first.qcow2.raw"
-
-for CLOCK in 2036-12-02 2016-12-03 2026-12-04; do
-  export CLOCK
-  tonight "${CLOCK:2:1}"
-  [[ $newest = *"$CLOCK"* ]] || fail "the date is missing in $newest"
+start_volume daily=3
+echo snapshots=daily=3 >> "$dir/conf/disk.conf"
+ctl a snapshot create scheduled.mine
+! ctl a snapshot create scheduled.2020-01-01T00:00:00Z ||
+  fail 'a user has taken a name of the schedule'
+for one in 0 3653 -3653 3 4 5; do
+  tonight $one
+  today snapshot --scheduled
+  hour=23 today snapshot --scheduled
+  [ $one != 3 ] ||
+    expect_snapshots scheduled.mine 2040-01-04 2020-01-03 2030-01-06
 done
-expect_backups 4
-[ "$(find "$dir/nightly/$first" -name '*.qcow2' | wc -l)" = 2 ] ||
-  fail "the first chain was not continued: $(find_backups)"
-restore_all
-CLOCK=2026-12-05
-tonight 5
-expect_backups 3
-[ ! -e "$dir/nightly/$first" ] || fail 'the oldest chain was not deleted'
-expect_snapshot
-restore_all
+expect_backups 4f 5i 6i
+expect_snapshots scheduled.mine 2030-01-0{6,7,8}

@@ -1,34 +1,34 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The nightly backup refuses a folder that does not exist, one that is empty
-# because its disk is not mounted, and one with backups of another volume.
+# Scheduled backups refuse a folder that is missing, or whose disk is not
+# mounted.  They follow a rename, and leave other files alone.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/nightly-functions.sh
 
-# refuses VOLUME MESSAGE
-refuses ()
+use_folder ()
 {
-  ! back_up "$1" || fail "not refused: $2"
-  grep -q "$2" "$dir/says" || fail "$(cat "$dir/says")"
+  sed -i "s,^backup-folder=.*,backup-folder=$1," "$dir/conf/disk.conf"
 }
 
-start_volume
-rmdir "$dir/nightly"
-refuses disk 'nightly does not exist: mount its disk'
-[ ! -e "$dir/nightly" ] || fail 'the backup created the folder'
-mkdir "$dir/nightly"
-tonight 1
-expect_snapshot
+start_volume daily=1
+day=0
+use_folder "$target/none"
+is_refused 'none cannot be opened: No such file'
+use_folder /var/tmp
+is_refused "/var/tmp is on the system's disk"
+use_folder backups
+! "$DUETCTL" check disk > "$dir/says" 2>&1 || fail 'a relative path is valid'
+grep -q 'not an absolute path' "$dir/says" || fail "$(cat "$dir/says")"
+use_folder "$target"
+tonight 0
 
-mv "$dir/nightly" "$dir/unmounted"
-mkdir "$dir/nightly"
-refuses disk 'nightly is empty, but disk has had backups: mount their disk'
-rmdir "$dir/nightly" || fail 'the backup left files in the folder'
-mv "$dir/unmounted" "$dir/nightly"
-
-cp "$dir/conf/disk.conf" "$dir/conf/other.conf"
-refuses other 'has the backups of disk'
-expect_snapshot
-tonight 2
-expect_backups 2
-restore_all
+touch "${newest%/*}/notes.new" "$target/notes"
+mv "$dir/conf/disk.conf" "$dir/conf/other.conf"
+day=1
+today backup --scheduled || fail "$(cat "$dir/says")"
+today restore --from="$target" --json
+jq -e 'map([.volume, .full]) == [["other", true], ["other", false]]' \
+  "$dir/says" || fail "$(cat "$dir/says")"
+tonight 7
+expect_backups 3f
+ls "${newest%/*}/notes.new" "$target/notes"

@@ -1,44 +1,68 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The nightly backup creates chains and deletes old ones.  A failed run leaves
-# nothing behind.  If an incremental backup fails, a full backup starts a new
-# chain.
+# Scheduled backups form chains, and old ones are deleted.  A failed run leaves
+# nothing behind.  If a chain cannot be continued, a full backup starts another.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/nightly-functions.sh
 
-start_volume
-tonight 1
-tonight 2
-expect_backups 2
-tonight 3
-expect_backups 1
-expect_snapshot
+start_volume daily=2
+tonight 4
+today backup --scheduled
+tonight
+tonight
+expect_backups 1f 2i 3i
+tonight
+expect_backups 1f 2i 3i 4f
+tonight
+expect_backups 4f 5i
 
+echo 'A backup fails'
+day=9
 ln -s /bin/false "$dir/bin/qemu-img"
-before=$(cd "$dir/nightly" && find . | sort)
-! back_up disk || fail 'the backup succeeded without a working qemu-img'
-[ "$(cd "$dir/nightly" && find . | sort)" = "$before" ] ||
-  fail 'the failed backup left files behind'
+is_refused disk:
 rm "$dir/bin/qemu-img"
 expect_snapshot
-tonight 4
-expect_backups 2
-restore_all
 
-# The list of changes is lost.
-CHAINS=4
-tonight 5
-ctl a snapshot delete "$(basename "$newest" .qcow2)" ||
-  fail "$(cat "$dir/says")"
-tonight 6
-restore_all
-
-# An older file of the chain is lost, so the chain cannot be continued.
-PER_CHAIN=7
-tonight 7
-tonight 8
-rm "$dir/nightly/$(find_backups | tail -n 2 | head -n 1)"
+echo 'The target returns other data than it has got'
+nbdsh "$(node_uri a)" 'h.pwrite(b"new", 0)'
+cat > "$dir/bin/qemu-nbd" << END
+#!/bin/bash
+[[ "\$*" != *--read-only*.new ]] ||
+  qemu-io -f qcow2 -c 'write 0 16M' "\${@: -1}" > /dev/null
+exec $(command -v qemu-nbd) "\$@"
+END
+chmod +x "$dir/bin/qemu-nbd"
+is_refused 'was read back, and lacks the data'
+rm "$dir/bin/qemu-nbd"
 tonight 9
-expect_snapshot
-qemu-img compare "$dir/nightly/$newest" "$dir/${newest##*/}.raw" > /dev/null ||
-  fail "$newest cannot be restored"
+expect_backups 4f 5i 6i
+
+echo 'The list of changes is lost'
+ctl a snapshot list --json
+ctl a snapshot delete "$(jq -r .snapshots[0].id "$dir/says")"
+tonight
+expect_backups 4f 5i 6i 7f
+
+echo 'A file of the chain was cut short'
+tonight
+truncate -s -1 "$newest"
+today restore disk again --from="$target" && fail 'a damaged file is restored'
+grep -q 'has changed since it was written' "$dir/says" ||
+  fail "$(cat "$dir/says")"
+tonight
+[[ $newest = *-full.qcow2 ]] || fail "$newest continues the chain"
+
+echo 'A file of the chain is missing'
+full=$newest
+tonight
+rm "$full"
+today restore --from="$target"
+grep -q '^disk@2030-01-16T.* lacks a file' "$dir/says" ||
+  fail "$(cat "$dir/says")"
+tonight
+is_equal "$newest"
+
+echo 'A backup names a file of this machine'
+tonight
+qemu-img rebase -u -f qcow2 -F qcow2 -b "$(find_backups | head -n 1)" "$newest"
+! today restore disk again --from="$target" || fail 'it is restored'

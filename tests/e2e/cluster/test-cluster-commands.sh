@@ -19,7 +19,8 @@ require_command nbdfuse
 
 # A form is a command's name, and the option that selects its variant, if any.
 mapfile -t forms < <(
-  for name in $("$DUETCTL" --help | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p'); do
+  for name in $("$DUETCTL" --help --all |
+                  sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p'); do
     "$DUETCTL" "$name" --help | sed -En 's/^(Usage:| {6}) duetctl //p'
   done | sed -E 's/[ =][[A-Z].*//')
 [ ${#forms[@]} -gt 70 ] || fail "too few commands: ${forms[*]}"
@@ -199,6 +200,9 @@ try_snapshots ()
   does alpha data 'write -P 2 0 64k'
   works snapshot create two --volumes=data
   works snapshot data
+  works snapshot --scheduled
+  works backup --scheduled
+  works restore --from=/srv
   works snapshot list data
   shows ' two$'
   works snapshot changes one two data
@@ -293,6 +297,7 @@ try_nodes ()
   needs_copy 0 restart data
   restore_roles
   acts_on_own_copies upgrade
+  works_if_healthy upgrade --hosts || true
   needs_copy 1 promote data --force
   needs_copy 1 discard data --yes
   acts_on_own_copies discard --all --yes
@@ -334,7 +339,11 @@ try_volumes ()
   await_idle "$at" new
   works rename new renamed
   does "$at" renamed 'read -P 3 0 64k'
-  works delete renamed --data --yes
+  works delete renamed --force --yes
+  works list --deleted
+  shows '^renamed '
+  works_if_healthy undelete renamed && works delete renamed --force --yes
+  works_if_healthy purge renamed --yes || true
   needs_all_hosts rebalance --dry-run
   works rebalance status
   # The unit of a move may start after its job has ended.

@@ -110,7 +110,7 @@ succeeds beta pool add slow /srv/slow
 
 echo 'Kept data'
 succeeds alpha delete clone --yes
-refused_at 1 'Use --keep' alpha create clone 64M
+refused_at 1 'duetctl undelete clone' alpha create clone 64M
 succeeds alpha create clone 64M --keep
 does alpha clone 'read -P 1 0 8M'
 

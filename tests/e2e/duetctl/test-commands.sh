@@ -6,8 +6,8 @@
 
 manual=docs/man/duetctl.pod
 
-"$DUETCTL" --help > "$dir/help"
-[ "$(wc -l < "$dir/help")" -le 48 ] || fail 'more than one screen of help'
+"$DUETCTL" --help --all > "$dir/help"
+[ "$("$DUETCTL" --help | wc -l)" -le 48 ] || fail 'more than one screen of help'
 sed -n 's/^  \([a-z]\)/ \1/p' "$dir/help" > "$dir/summaries"
 [ "$(wc -l < "$dir/summaries")" -ge 11 ] || fail "$(cat "$dir/help")"
 while IFS= read -r line; do

@@ -32,8 +32,8 @@ expect ()
 }
 
 expect 'switchover' sw
-expect 'resize restart resume resync' res
-expect 'pause pool promote' -s "$dir/a.ctl" p
+expect 'resize restart restore resume resync' res
+expect 'pause pool promote purge' -s "$dir/a.ctl" p
 expect 'backup' wait b
 expect '' wait backup ''
 expect '--timeout=' wait --t
@@ -51,7 +51,7 @@ touch "$dir"/conf/{disk,data,other}.conf
 DUET_CONF_DIR=$dir/conf expect 'data disk' check d
 
 # The same commands, and for each the same options, as duetctl --help.
-"$DUETCTL" --help | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p' | sort \
+"$DUETCTL" --help --all | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p' | sort \
   > "$dir/commands"
 [ "$(wc -l < "$dir/commands")" -ge 11 ] || fail "$(cat "$dir/commands")"
 offers '' | sort | cmp - "$dir/commands" || fail "$(offers '')"

@@ -35,7 +35,8 @@ refused_at 1 'alpha refuses this command of duet 0.8' \
 [ "$(sends '{"step": "commit"}' host --second)" = 1 ] || fail 'a step of 0.8'
 grep -q 'refuses this command of duet 0.8' "$dir/says"
 on_machine alpha duetctl wait insync data --timeout=60
-! "$DUETCTL" --help | grep request || fail 'the help shows the requests'
+! "$DUETCTL" --help --all | grep request ||
+  fail 'the help shows the requests'
 
 echo 'each row'
 "${CC:-gcc}" -E -P '-DROW(id, name, way, type, handler, old)=name old@' \

@@ -42,8 +42,9 @@ upload ()
 }
 
 # upgrading_commands HEADING: prints the commands in that section of the manual.
+# They upgrade only one host, because the tests want mixed releases.
 upgrading_commands ()
 {
   sed -n "/^## $1/,/^## /s/^    //p" docs/upgrading.md |
-    sed 's,URL,file:/srv/repository,' | grep .
+    sed 's,URL,file:/srv/repository,; s/upgrade --hosts/upgrade/' | grep .
 }

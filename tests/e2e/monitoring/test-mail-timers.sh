@@ -195,15 +195,6 @@ echo tls-psk=/etc/duet/lost.psk >> "$root/etc/duet/one.conf"
 reports 'lost.psk: this key file is missing'
 cp "$dir/one.conf" "$root/etc/duet/one.conf"
 
-echo 'the disk for nightly backups cannot be mounted'
-cp docs/examples/duet-backup*.service "$root/etc/systemd/system"
-ln -s /root/sendmail "$root/usr/local/sbin/sendmail"
-echo 'no-such-disk /backup ext4 nofail' >> "$root/etc/fstab"
-on_machine alpha systemctl daemon-reload
-! on_machine alpha systemctl start duet-backup@one || fail 'a backup has run'
-wait_for 20 "grep 'Subject: .*backup of one has failed' $root/root/mail" ||
-  fail "$(log_of alpha duet-backup-failed@one)"
-
 echo 'a node is expected to be down only while a command works on it'
 on_machine alpha systemctl stop duet@one
 on_machine alpha flock /run/duetctl-one.lock duetctl list --json |

@@ -16,7 +16,6 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
-#include "duetctl/mirror/retain.h"
 #include "duetctl/mirror/sender.h"
 #include "duetctl/mirror/source-login.h"
 #include "duetctl/mirror/source.h"
@@ -178,8 +177,12 @@ read_changes (const struct command_line *line, struct mirror_settings *changes)
   if (changes->selects)
     changes->volumes = lists_split (volumes);
   if (retain != NULL)
-    changes->retain = retain_parse (retain);
-  return retain == NULL || changes->retain.exists;
+    changes->retain = retain_parse (retain, MIRROR_STATES_MAX);
+  return retain == NULL || changes->retain.exists ||
+    fail_with (false,
+               "--retain=%s: " RETAIN_SYNTAX ",\n"
+               "such as hourly=24,daily=14.  Their sum can be at most %d.",
+               retain, MIRROR_STATES_MAX);
 }
 
 /* Copies the settings that all machines share, as far as FROM has them. */
@@ -243,7 +246,7 @@ refuse_retention (const char *name)
 static bool
 check_at_mirror (const struct mirror *mirror, const struct order *order)
 {
-  const struct mirror_rules *old = &mirror->settings.retain;
+  const struct retain_rules *old = &mirror->settings.retain;
   bool is_released = !mirror->settings.exists && order->has_yes;
   bool is_from_source = order->public_key != NULL;
 
@@ -252,8 +255,8 @@ check_at_mirror (const struct mirror *mirror, const struct order *order)
        !catalog_check_pair (mirror, order->pair)))
     return false;
   if (is_from_source && old->exists &&
-      !schema_equal (AS (mirror_rules, old),
-                     AS (mirror_rules, &order->settings.retain)))
+      !schema_equal (AS (retain_rules, old),
+                     AS (retain_rules, &order->settings.retain)))
     return refuse_retention (mirror->name);
   if (mirror->catalog != NULL)
     mirror->catalog->is_unconfirmed = !order->has_pair && !is_released;

@@ -1,24 +1,35 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * retain.c: hourly=24 keeps the first state of each of the last 24 hours that
- * have a state.  So the pair cannot push out a kept state by sending many new
- * ones, and a pause of the mirror deletes nothing.  Each such state also stays
- * for 24 hours of run time, so a wrong date cannot push it out either.
+ * have a state.  So many new states cannot push out a kept one, and a pause
+ * deletes nothing.  Each such state also stays for 24 hours of run time, so a
+ * wrong date cannot push it out either.
  */
 #include "retain.h"
 
-enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, SPANS_MAX = 64 };
+#include <stdio.h>
+
+#include "lists.h"
+
+#define SELF retain_rules
+SCHEMA_STRUCT (retain_rules, OBJECT, FIELD_EXISTS (exists),
+               FIELD (minutely, "minutely"), FIELD (hourly, "hourly"),
+               FIELD (daily, "daily"), FIELD (weekly, "weekly"),
+               FIELD (monthly, "monthly"));
+#undef SELF
+
+enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S };
 
 static const struct period {
   const char *name;
   uint64_t seconds;
   size_t offset; /* of its count in the rules */
 } periods[] = {
-  { "minutely", 60, offsetof (struct mirror_rules, minutely) },
-  { "hourly", HOUR_S, offsetof (struct mirror_rules, hourly) },
-  { "daily", DAY_S, offsetof (struct mirror_rules, daily) },
-  { "weekly", 7 * DAY_S, offsetof (struct mirror_rules, weekly) },
-  { "monthly", 30 * DAY_S, offsetof (struct mirror_rules, monthly) },
+  { "minutely", 60, offsetof (struct retain_rules, minutely) },
+  { "hourly", HOUR_S, offsetof (struct retain_rules, hourly) },
+  { "daily", DAY_S, offsetof (struct retain_rules, daily) },
+  { "weekly", 7 * DAY_S, offsetof (struct retain_rules, weekly) },
+  { "monthly", 30 * DAY_S, offsetof (struct retain_rules, monthly) },
 };
 
 #define count_in(rules, period) \
@@ -28,7 +39,7 @@ enum { PERIODS = sizeof periods / sizeof periods[0] };
 
 /* Adds a rule such as "hourly=24".  Returns its count, or 0 if it is wrong. */
 static uint64_t
-add_rule (struct mirror_rules *rules, const char *text)
+add_rule (struct retain_rules *rules, const char *text)
 {
   char name[16], rest;
   unsigned count;
@@ -41,24 +52,19 @@ add_rule (struct mirror_rules *rules, const char *text)
   return 0;
 }
 
-struct mirror_rules
-retain_parse (const char *text)
+struct retain_rules
+retain_parse (const char *text, uint64_t most)
 {
   AUTO (strings, words) = lists_split (text);
-  struct mirror_rules rules = {};
+  struct retain_rules rules = {};
   uint64_t total = 0;
 
   vector_foreach (word, words) {
     uint64_t count = add_rule (&rules, *word);
 
-    total += count != 0 ? count : MIRROR_STATES_MAX + 1;
+    total += count != 0 ? count : most + 1;
   }
-  rules.exists = total <= MIRROR_STATES_MAX;
-  if (!rules.exists)
-    complain (
-      "--retain=%s: give counts for minutely, hourly, daily, weekly or "
-      "monthly,\nsuch as hourly=24,daily=14.  Their sum can be at most %d.",
-      text, MIRROR_STATES_MAX);
+  rules.exists = total > 0 && total <= most;
   return rules;
 }
 
@@ -74,10 +80,10 @@ is_covered (const struct retain_state *state, const struct retain_state *first,
 }
 
 void
-retain_choose (const struct mirror_rules *rules, struct retain_state *states,
+retain_choose (const struct retain_rules *rules, struct retain_state *states,
                size_t count, uint64_t run_s)
 {
-  CLEANUP_FREE size_t *firsts = calloc (count + 1, sizeof *firsts);
+  size_t *firsts = calloc (count + 1, sizeof *firsts);
 
   if (firsts == NULL)
     abort ();
@@ -97,12 +103,13 @@ retain_choose (const struct mirror_rules *rules, struct retain_state *states,
       states[firsts[k]].stays |= k + wanted >= found ||
         run_s < states[firsts[k]].run_s + wanted * period->seconds;
   }
+  free (firsts);
   if (count > 0)
     states[count - 1].stays = true;
 }
 
 uint64_t
-retain_longest_s (const struct mirror_rules *rules)
+retain_longest_s (const struct retain_rules *rules)
 {
   uint64_t longest = 0;
 
@@ -115,23 +122,15 @@ retain_longest_s (const struct mirror_rules *rules)
 }
 
 uint64_t
-retain_free_name (struct spans used, uint64_t time)
+retain_next_s (const struct retain_rules *rules, uint64_t time)
 {
-  vector_foreach (span, used)
-    if (span->first <= time && time <= span->last)
-      return retain_free_name (used, span->last + 1);
-  return time;
-}
+  uint64_t next = UINT64_MAX;
 
-void
-retain_use_name (struct spans *used, uint64_t time, uint64_t gap_s)
-{
-  vector_foreach (span, *used)
-    if (span->last < time && time <= span->last + gap_s) {
-      span->last = time;
-      return;
-    }
-  while (used->count >= SPANS_MAX)
-    vector_remove (used, 0);
-  vector_add (used, (struct span){ time, time });
+  for (size_t i = 0; i < PERIODS; i++) {
+    uint64_t start = (time / periods[i].seconds + 1) * periods[i].seconds;
+
+    if (count_in (rules, &periods[i]) > 0 && start < next)
+      next = start;
+  }
+  return next;
 }

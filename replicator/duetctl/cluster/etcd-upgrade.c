@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * etcd-upgrade.c: a member restarts only while the others keep the quorum.  The
+ * claim keeps other hosts from restarting or replacing theirs meanwhile.
+ */
+#include "etcd-upgrade.h"
+
+#include "base/clock.h"
+#include "cluster.h"
+#include "duetctl/etcd/instance.h"
+#include "duetctl/host/claim.h"
+#include "duetctl/host/maintenance.h"
+#include "duetctl/host/unit-state.h"
+#include "duetctl/output/waiting.h"
+
+enum { START_MS = 60000, POLL_MS = 200 };
+
+/* Returns false after printing an error. */
+static bool
+check_others (const struct cluster *cluster)
+{
+  int working = 0;
+
+  vector_foreach (host, cluster->record.hosts)
+    working += strcmp (host->id, cluster->me) != 0 &&
+      etcd_hosts_is_member (cluster, host->id) &&
+      !maintenance_has_host (&cluster->record.maintenance, host->name) &&
+      etcd_hosts_is_working (cluster, host->id);
+  return working >= INSTANCE_MEMBERS - 1 ||
+    fail_with (false,
+               "etcd is not restarted, because another member is down or in "
+               "maintenance.  When duetctl health shows no problem, run this "
+               "command again.");
+}
+
+static int
+restart_member (const struct cluster *cluster, const char *unit)
+{
+  uint64_t until_ms = clock_ms () + START_MS;
+
+  waiting_set_step ("restarting etcd");
+  if (run_program (WORDS ("systemctl", "restart", unit)) == 0)
+    for (; clock_ms () < until_ms; run_sleep_ms (POLL_MS))
+      if (etcd_hosts_is_back (cluster)) {
+        printf ("etcd runs the installed version\n");
+        return EXIT_OK;
+      }
+  return fail_with (EXIT_TIMEOUT,
+                    "etcd does not answer after its restart: journalctl -u %s "
+                    "shows why.  Upgrade no other host until it does.",
+                    unit);
+}
+
+int
+etcd_upgrade_member (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  struct instance instance;
+
+  if (!cluster_exists ())
+    return EXIT_OK;
+  if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
+    return EXIT_REFUSED;
+  if (!instance_read (conf_value (cluster.pair, "etcd-ca"), &instance))
+    return EXIT_OK;
+  const char *unit = files_text ("duet-witness-%s.service", instance.id);
+
+  if (!unit_state_is_replaced (unit))
+    return EXIT_OK;
+  CLEANUP_CLOSE int lock = claim_take (
+    &(struct claim){ PAIR_NAME, cluster.pair, volume_via (cluster.pair) });
+
+  return lock != -1 && cluster_read (&cluster) && check_others (&cluster)
+    ? restart_member (&cluster, unit)
+    : EXIT_REFUSED;
+}
