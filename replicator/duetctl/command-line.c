@@ -410,7 +410,11 @@ command_line_forward (const struct command_line *line,
   /* The other host may ask the user. */
   waiting_hush (strstr (line->command->options, "yes") != NULL &&
                 !is_given (line, OPTION_YES));
+  bool had_outcome = outcome_cancel ();
+
   status = remote_forward (line->peer_via, peer, words);
+  if (had_outcome && status == REMOTE_NOT_PRIMARY)
+    outcome_begin ();
   waiting_hush (false);
   for (enum option_id id = 0; id < OPTIONS; id++)
     free (options[id]);

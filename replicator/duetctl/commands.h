@@ -8,6 +8,7 @@
 
 #include "duetctl.h"
 #include "host/nbd-reader.h"
+#include "output/outcome.h"
 
 enum option_id {
   OPTION_NONE, /* end of a list */
@@ -57,6 +58,8 @@ enum option_id {
   OPTION_UNDO,
   OPTION_DATA,
   OPTION_DELETED,
+  OPTION_IF_EXISTS,
+  OPTION_IF_NOT_EXISTS,
   OPTION_IF_UNUSED,
   OPTION_ALL,
   OPTION_VOLUMES,
@@ -195,6 +198,11 @@ bool commands_takes_option (const struct duetctl_command *command,
 /* Collects the options of a backup or rollback. */
 struct nbd_reader_backup_options
 backup_options (const struct command_line *line);
+
+/* For --if-exists and similar options.  Returns -1 if the command has work to
+ * do, and otherwise the exit status.
+ */
+int repeated_check (const struct command_line *line);
 
 /* Can `duetctl wait` wait for WORD? */
 bool node_commands_is_wait_condition (const char *word);

@@ -239,6 +239,14 @@ shows_waiting (const struct command_line *line)
     (audit_changes_something (line) && !is_given (line, OPTION_JSON));
 }
 
+/* The answer of "take --other-host" is only for the plugin of Proxmox VE. */
+static bool
+has_outcome (const struct command_line *line)
+{
+  return is_given (line, OPTION_JSON) && audit_can_change (line) &&
+    line->command->run != run_takeover;
+}
+
 static int
 run_command (struct command_line *line, int count, char **words)
 {
@@ -257,9 +265,17 @@ run_command (struct command_line *line, int count, char **words)
   if (status != EXIT_OK)
     return status;
   complain_choose_volume (line->volume, line->socket);
-  audit_begin (line);
-  status = run_in_scope (line);
-  audit_end (line, status);
+  if (has_outcome (line))
+    outcome_begin ();
+  if (is_given (line, OPTION_DRY_RUN))
+    outcome_note (false);
+  status = repeated_check (line);
+  if (status == -1) {
+    audit_begin (line);
+    status = run_in_scope (line);
+    audit_end (line, status);
+  }
+  outcome_end (status);
   return status;
 }
 

@@ -11,6 +11,7 @@
 #include "duetctl/host/claim.h"
 #include "duetctl/host/maintenance.h"
 #include "duetctl/host/unit-state.h"
+#include "duetctl/output/outcome.h"
 #include "duetctl/output/waiting.h"
 
 enum { START_MS = 60000, POLL_MS = 200 };
@@ -38,6 +39,7 @@ restart_member (const struct cluster *cluster, const char *unit)
 {
   uint64_t until_ms = clock_ms () + START_MS;
 
+  outcome_note (true);
   waiting_set_step ("restarting etcd");
   if (run_program (WORDS ("systemctl", "restart", unit)) == 0)
     for (; clock_ms () < until_ms; run_sleep_ms (POLL_MS))
@@ -51,22 +53,36 @@ restart_member (const struct cluster *cluster, const char *unit)
                     unit);
 }
 
+/* Returns the unit of this host's member, if it runs a replaced program. */
+static char *
+find_outdated_unit (char unit[PATH_MAX])
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  struct instance instance;
+
+  if (!conf_is_cluster (pair) ||
+      !instance_read (conf_value (pair, "etcd-ca"), &instance))
+    return NULL;
+  files_format (unit, "duet-witness-%s.service", instance.id);
+  return unit_state_is_replaced (unit) ? unit : NULL;
+}
+
+bool
+etcd_upgrade_is_due (void)
+{
+  return find_outdated_unit ((char[PATH_MAX]){ "" }) != NULL;
+}
+
 int
 etcd_upgrade_member (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  struct instance instance;
+  char unit[PATH_MAX];
 
-  if (!cluster_exists ())
+  if (find_outdated_unit (unit) == NULL)
     return EXIT_OK;
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return EXIT_REFUSED;
-  if (!instance_read (conf_value (cluster.pair, "etcd-ca"), &instance))
-    return EXIT_OK;
-  const char *unit = files_text ("duet-witness-%s.service", instance.id);
-
-  if (!unit_state_is_replaced (unit))
-    return EXIT_OK;
   CLEANUP_CLOSE int lock = claim_take (
     &(struct claim){ PAIR_NAME, cluster.pair, volume_via (cluster.pair) });
 

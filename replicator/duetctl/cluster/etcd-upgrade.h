@@ -5,9 +5,9 @@
 #ifndef DUET_DUETCTL_ETCD_UPGRADE_H
 #define DUET_DUETCTL_ETCD_UPGRADE_H
 
-/* Does nothing if the member runs the installed program, or if there is none.
- * Returns the exit status.
- */
+/* Has this host a member that runs a replaced program? */
+bool etcd_upgrade_is_due (void);
+/* Restarts such a member.  Returns the exit status. */
 int etcd_upgrade_member (void);
 
 #endif /* DUET_DUETCTL_ETCD_UPGRADE_H */

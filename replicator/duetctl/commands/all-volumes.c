@@ -20,12 +20,14 @@ struct target {
   char *socket;         /* NULL: this machine is not a node of the volume */
   /* For discard: the volumes whose loss was shown to the user. */
   struct strings *shown;
+  bool *is_skipped; /* the result of the step */
 };
 
 static int
 skip (const struct target *target, const char *why)
 {
   printf ("%s: skipped: %s\n", target->volume->name, why);
+  *target->is_skipped = true;
   return EXIT_OK;
 }
 
@@ -53,11 +55,14 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
 
   if (!volumes_list (&volumes))
     return EXIT_REFUSED;
+  outcome_note (false);
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
     int status = EXIT_REFUSED;
+    bool is_skipped = false;
 
     target->volume = volume;
+    target->is_skipped = &is_skipped;
     complain_about (volume->name);
     if (volume->conf == NULL)
       complain ("%s", volume->error);
@@ -70,6 +75,8 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
     }
     complain_about (NULL);
     fflush (stdout);
+    target->is_skipped = NULL;
+    outcome_note (!is_skipped);
     failed += status != EXIT_OK;
     first = first != EXIT_OK ? first : status;
   }

@@ -190,8 +190,11 @@ apply_change (struct apply *apply, const struct command_line *line)
             "journalctl -fu duet-finish\n");
     fflush (stdout);
   }
+  bool had_task = task_exists (PAIR_NAME, TASK_APPLY);
+
   apply->line = line;
   status = change_hosts (change);
+  outcome_note (had_task || change->is_second || !apply->has_empty_plan);
   if (status != EXIT_OK && !change->has_begun)
     complain ("nothing %swas changed.%s", change->is_second ? "else " : "",
               change->request.kind != REQUEST_APPLY ||

@@ -241,6 +241,7 @@ run_attach (const struct command_line *line)
   if (found != DEVICE_NONE && index != DEVICE_NONE && found != index)
     return fail_with (EXIT_REFUSED, "%s is attached already, as /dev/nbd%d.",
                       volume, found);
+  outcome_note (found == DEVICE_NONE);
   /* If the proxy fails now, the unit waits for it. */
   units_start_proxy (volume);
   if (!save_device (volume, index) || !files_delete (CAUSE_FILE (volume)) ||

@@ -66,7 +66,7 @@ audit_only_reads (const struct duetctl_command *command)
 }
 
 bool
-audit_changes_something (const struct command_line *line)
+audit_can_change (const struct command_line *line)
 {
   if (line->command->run == run_verify ||
       line->command->run == run_verify_all ||
@@ -76,7 +76,13 @@ audit_changes_something (const struct command_line *line)
     return line->setting != NULL;
   if (line->command->run == run_restore)
     return line->words[1] != NULL;
-  return !is_routine (line) && !audit_only_reads (line->command);
+  return !audit_only_reads (line->command);
+}
+
+bool
+audit_changes_something (const struct command_line *line)
+{
+  return audit_can_change (line) && !is_routine (line);
 }
 
 static bool

@@ -15,6 +15,8 @@ void audit_choose_volume (const char *volume);
 bool audit_only_reads (const struct duetctl_command *command);
 /* Has a user or a script typed LINE, and does it change something? */
 bool audit_changes_something (const struct command_line *line);
+/* The same, also for the routine runs of timers and of other hosts. */
+bool audit_can_change (const struct command_line *line);
 /* Called before LINE runs, and with its exit STATUS. */
 void audit_begin (const struct command_line *line);
 void audit_end (const struct command_line *line, int status);

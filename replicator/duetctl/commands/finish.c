@@ -46,6 +46,7 @@ finish_task (enum task_kind kind, const char *name)
 
   if (!conf_is_volume (name) || !task_exists (name, kind))
     return EXIT_OK;
+  outcome_note (true);
   int status = kind <= TASK_CREATE ? change_volumes (&work)
                                    : resume_task (&task);
   if (status == PEER_LOST || (status == EXIT_OK && task_exists (name, kind)))
@@ -59,6 +60,7 @@ run_finish (const struct command_line *line)
   int status = EXIT_OK;
 
   task_begin_finishing ();
+  outcome_note (false);
   for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
     AUTO (strings, names) = {};
 

@@ -257,6 +257,7 @@ stop (struct service *service, const struct conf_node *named)
 {
   if (!is_about (service, named)) {
     printf ("There is no such maintenance.\n");
+    outcome_note (false);
     return EXIT_OK;
   }
   if (!service_end (service))
@@ -292,6 +293,7 @@ await_end (struct service *service, const struct conf_node *named,
 {
   uint64_t began_ms = clock_ms ();
 
+  outcome_note (is_about (service, named));
   if (is_about (service, named))
     printf ("Waiting until %s has restarted, and is in sync.\n",
             service->state.host);

@@ -67,6 +67,7 @@ run_switchover (const struct command_line *line)
     return EXIT_USAGE;
   status = ask_check_answer (switchover_ask (
     line->socket, to, is_given (line, OPTION_END_PLAIN), &done));
+  outcome_note (done.status.state.epoch != node.state.epoch);
   if (commands_needs_text (line, done.exists, AS (node_done, &done))) {
     show_state (line, &done.status);
     printf ("; it took %s\n", format_duration (done.took_us, took));

@@ -245,6 +245,7 @@ add_pool (const void *argument)
   struct pool_change whole = *change;
 
   whole.folders = folders;
+  outcome_note (!is_same || task_exists (PAIR_NAME, TASK_POOL));
   return change_both (&whole, pair, text);
 }
 

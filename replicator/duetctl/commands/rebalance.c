@@ -330,6 +330,7 @@ run_rebalance (const struct command_line *line)
     return staying == 0
       ? EXIT_OK
       : fail_with (EXIT_REFUSED, "the plan does not move all these copies.");
+  outcome_note (has_moves);
   int status = has_moves ? carry_out (&cluster, line, moves) : EXIT_OK;
 
   return status == EXIT_OK && empties ? check_empty (&cluster, &selection)

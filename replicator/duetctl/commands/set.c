@@ -11,9 +11,18 @@
 #include "duetctl/cluster/etcd-move.h"
 #include "duetctl/commands.h"
 
+VECTOR (conf_lines, struct conf_line);
+
+#define SELF conf_line
+static SCHEMA_STRUCT (conf_line, OBJECT, FIELD (key, "key"),
+                      FIELD (value, "value"), FIELD (path, "file"));
+#undef SELF
+static SCHEMA_VECTOR (conf_lines, LIST, conf_line);
+
 static int
-show_settings (const char *volume)
+show_settings (const struct command_line *command)
 {
+  const char *volume = command->volume;
   CLEANUP_CONF struct volume_conf *conf = volume != NULL
     ? conf_files_read (volume)
     : conf_files_read_pair ();
@@ -21,9 +30,11 @@ show_settings (const char *volume)
 
   if (conf == NULL)
     return EXIT_REFUSED;
-  for (size_t i = 0; i < conf->count; i++) {
-    const struct conf_line *line = &conf->lines[i];
+  const struct conf_lines lines = { conf->lines, conf->count };
 
+  if (!commands_needs_text (command, true, AS (conf_lines, &lines)))
+    return EXIT_OK;
+  vector_foreach (line, lines) {
     if (strcmp (line->path, path) != 0)
       printf ("# %s\n", path = line->path);
     printf ("%s=%s\n", line->key, line->value);
@@ -131,7 +142,7 @@ run_set (const struct command_line *line)
   struct apply apply = { .change = &change, .leave_etcd = etcd_move_key };
 
   if (line->setting == NULL)
-    return show_settings (line->volume);
+    return show_settings (line);
   if (!check_setting (line->volume, line->setting))
     return EXIT_USAGE;
   change.context = &apply;

@@ -17,8 +17,10 @@ run_take (const struct command_line *line)
   if (is_given (line, OPTION_IF_NEEDED) && cluster_exists () &&
       (status = use_confirm_name (volume)) != EXIT_OK)
     return status;
-  if (is_given (line, OPTION_IF_NEEDED) && !take_is_needed (volume))
+  if (is_given (line, OPTION_IF_NEEDED) && !take_is_needed (volume)) {
+    outcome_note (false);
     return EXIT_OK;
+  }
   status = take_ask (volume,
                      is_given (line, OPTION_FENCE)         ? EXPORTNAME_FENCE
                        : is_given (line, OPTION_IF_NEEDED) ? EXPORTNAME_TRY
@@ -51,6 +53,14 @@ run_release (const struct command_line *line)
   const char *volume = line->words[0];
   struct export_description holder;
   char since[SIZE_TEXT];
+
+  if (is_given (line, OPTION_JSON)) {
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+    AUTO (node_status, node) = find_node_status (volume);
+
+    outcome_note (conf == NULL || !node.exists ||
+                  take_is_held_here (conf, &node));
+  }
   int status = take_ask (volume, EXPORTNAME_RELEASE, &holder);
 
   if (status == EXIT_OK && holder.holder[0] == '\0')

@@ -4,24 +4,44 @@
  * after the other.  Each ends with its copies in sync, and the first failure
  * stops the command.
  */
+#include "duetctl/cluster/etcd-upgrade.h"
 #include "duetctl/commands.h"
 #include "duetctl/commands/answers.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/unit-state.h"
 #include "duetctl/output/waiting.h"
 #include "version.h"
 
 struct release {
   char version[VERSION_TEXT];
+  bool is_outdated; /* a program runs a file that was replaced */
 };
 
 #define SELF release
-static SCHEMA_STRUCT (release, OBJECT, FIELD (version, "version"));
+static SCHEMA_STRUCT (release, OBJECT, FIELD (version, "version"),
+                      FIELD (is_outdated, "outdated"));
 #undef SELF
+
+static bool
+is_outdated (void)
+{
+  CLEANUP_VOLUMES struct volumes volumes = {};
+  bool found = !volumes_list (&volumes) || etcd_upgrade_is_due ();
+
+  for (size_t i = 0; i < volumes.count && !found; i++) {
+    const struct volume *volume = &volumes.list[i];
+    AUTO (node_status, node) = volume_ask_status (volume->name, volume->conf);
+
+    found = node.is_replaced ||
+      unit_state_is_replaced (PROXY_UNIT (volume->name));
+  }
+  return found;
+}
 
 int
 answer_release (struct request *)
 {
-  struct release release;
+  struct release release = { .is_outdated = is_outdated () };
 
   snprintf (release.version, sizeof release.version, "%s", duet_version);
   return answers_reply (AS (release, &release));
@@ -40,6 +60,7 @@ check_host (const char *via, const struct conf_node *node)
       "serve while the others restart.",
       node->name);
   request_ask (via, node, REQ_RELEASE, NO_STRUCT, AS (release, &there));
+  outcome_note (there.is_outdated);
   if (strcmp (there.version, duet_version) == 0)
     return EXIT_OK;
   return fail_with (EXIT_REFUSED,

@@ -168,6 +168,7 @@ upgrade_node (const char *path, const char *volume, bool always,
                       "pool.  Before you mount the pool, see "
                       "\"Volumes on the system disk\" in docs/pools.md.",
                       volume);
+  outcome_note (always || node.is_replaced);
   if (!always && !node.is_replaced)
     printf ("%s: runs the installed version, %s\n", volume,
             format_or_dash (node.version));
@@ -260,6 +261,7 @@ upgrade_proxies (void)
 
     if (!unit_state_is_replaced (PROXY_UNIT (name)))
       continue;
+    outcome_note (true);
     waiting_set_step ("reloading the proxy of %s", name);
     if (units_reload_proxy_patiently (name))
       printf ("%s: its proxy runs %s\n", name, duet_version);
@@ -279,6 +281,7 @@ run_restart (const struct command_line *line)
   struct restarts restarts = { .is_done = false };
   int status = EXIT_REFUSED;
 
+  outcome_note (false);
   if (line->volume != NULL) {
     char name[CONF_VOLUME];
 

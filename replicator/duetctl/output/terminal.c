@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "outcome.h"
 #include "output.h"
 #include "waiting.h"
 
@@ -18,7 +19,8 @@ terminal_show_json (struct schema_ref answer)
 {
   CLEANUP_FREE char *text = schema_dump_lines (answer, 2);
 
-  printf ("%s\n", text != NULL ? text : "");
+  if (text == NULL || !outcome_keep (text))
+    printf ("%s\n", text != NULL ? text : "");
 }
 
 void
