@@ -51,8 +51,8 @@ SCHEMA_DECLARE (archive_facts);
 /* Adds all archives in the folder TARGET to LIST, for reading. */
 bool archive_find_all (struct archives *list, const char *target);
 void archives_clear (struct archives *list);
-/* Opens the archive of the volume ID for writing, and gives it NAME.  If another
- * host has locked it, the result has no lock, and must only be closed.
+/* Opens the archive of the volume ID for writing, and gives it NAME.  If
+ * another host has locked it, the result has no lock, and must only be closed.
  */
 bool archive_open (struct archive *archive, const char *target,
                    const char *name, const char *id);

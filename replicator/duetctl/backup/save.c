@@ -233,7 +233,7 @@ copy_from (struct backup *backup, uint64_t from)
   return true;
 }
 
-/* ------------------------------------------------------------ without a user */
+/* ----------------------------------------------------------- without a user */
 
 /* Other programs use the target too, so a part of it stays free. */
 static bool

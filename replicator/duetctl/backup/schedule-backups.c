@@ -97,7 +97,7 @@ ask_snapshots (const char *volume)
   return list;
 }
 
-/* Returns the snapshot that BACKUP has, if it is intact.  BACKUP may be NULL. */
+/* Returns the snapshot of BACKUP, if it is intact.  BACKUP may be NULL. */
 static const struct snapshot_item *
 find_snapshot (struct snapshot_items items, const struct archive_backup *backup)
 {

@@ -54,7 +54,7 @@ run_schedule (const struct command_line *line)
 
   if (!volumes_list (&volumes))
     return EXIT_REFUSED;
-  return (commands_is_of (line->command, "backup")
+  return (strcmp (line->command->name, "backup") == 0
             ? schedule_run_backups (&volumes)
             : schedule_run_snapshots (&volumes))
     ? EXIT_OK

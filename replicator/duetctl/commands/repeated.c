@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * repeated.c: with --if-exists, --if-not-exists or --if-needed, a finished state
- * is a success.  In case of doubt, such as after an interrupted command, the
- * command runs as without the option.
+ * repeated.c: with --if-exists, --if-not-exists or --if-needed, a finished
+ * state is a success.  In case of doubt, such as after an interrupted command,
+ * the command runs as without the option.
  */
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/cluster/cluster.h"
@@ -242,7 +242,7 @@ check_snapshot_delete (const struct command_line *line)
     : HAS_WORK;
 }
 
-/* -------------------------------------------------- hosts, pools and mirrors */
+/* ------------------------------------------------- hosts, pools and mirrors */
 
 static int
 check_pool_remove (const struct command_line *line)

@@ -96,18 +96,6 @@ show (struct founds list)
   table_print (stdout, table, "llrrll", 0);
 }
 
-/* Several volumes can have had the name.  The user must choose among them. */
-static const struct found *
-choose (struct founds list, const char *wanted)
-{
-  if (list.at[0].archive != list.at[list.count - 1].archive)
-    return fail_with (NULL,
-                      "several volumes have had the name %s.  Give the whole "
-                      "name of a backup: duetctl restore %s lists them.",
-                      list.at[0].volume, wanted);
-  return &list.at[list.count - 1];
-}
-
 static int
 restore (const struct command_line *line, const struct found *found)
 {
@@ -151,11 +139,14 @@ run_restore (const struct command_line *line)
     return fail_with (EXIT_REFUSED,
                       "%s has no backup %s.  duetctl restore lists all.",
                       target, wanted);
-  if (line->words[1] != NULL) {
-    const struct found *found = choose (list, wanted);
-
-    return found != NULL ? restore (line, found) : EXIT_REFUSED;
-  }
+  if (line->words[1] != NULL &&
+      list.at[0].archive != list.at[list.count - 1].archive)
+    return fail_with (EXIT_REFUSED,
+                      "several volumes have had the name %s.  Give the whole "
+                      "name of a backup: duetctl restore %s lists them.",
+                      wanted, wanted);
+  if (line->words[1] != NULL)
+    return restore (line, &list.at[list.count - 1]);
   if (!commands_needs_text (line, true, AS (founds, &list)))
     return EXIT_OK;
   if (list.count > 0)

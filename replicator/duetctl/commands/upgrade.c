@@ -277,7 +277,7 @@ upgrade_proxies (void)
 int
 run_restart (const struct command_line *line)
 {
-  bool always = commands_is_of (line->command, "restart");
+  bool always = strcmp (line->command->name, "restart") == 0;
   struct restarts restarts = { .is_done = false };
   int status = EXIT_REFUSED;
 

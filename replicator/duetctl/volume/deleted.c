@@ -5,7 +5,6 @@
 #include "deleted.h"
 
 #include <sys/stat.h>
-#include <sys/xattr.h>
 
 #include "create.h"
 #include "delete.h"
@@ -15,11 +14,6 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/request.h"
-
-/* An attribute of the metadata file ends with that file.  Only root can write
- * it, although the pool belongs to the user duet.
- */
-#define SETTINGS "trusted.duet.settings"
 
 #define SELF deleted_copy
 static SCHEMA_STRUCT (deleted_copy, OBJECT, FIELD (name, "volume"),
@@ -38,33 +32,6 @@ SCHEMA_STRUCT (deleted_list, OBJECT, FIELD_EXISTS (exists),
                FIELD_OF (strings, live_ids, "live_ids"),
                FIELD_OF (strings, missing_hosts, "missing_hosts"));
 #undef SELF
-
-/* ----------------------------------------------------------------- settings */
-
-/* The change also sets the time of the deletion.  The data matters more, so a
- * file system without attributes only costs the settings.
- */
-void
-deleted_keep_settings (const struct volume_conf *conf, const char *file)
-{
-  if (conf == NULL || conf->pair == NULL)
-    return;
-  AUTO (pairs, settings) = new_conf_own_settings (conf);
-  CLEANUP_FREE char *text = schema_dump (AS (pairs, &settings));
-
-  lsetxattr (files_text ("%s.duet", file), SETTINGS, text, strlen (text), 0);
-}
-
-static struct pairs
-read_settings (const char *meta)
-{
-  char text[PATH_MAX] = "";
-  struct pairs settings = {};
-
-  if (lgetxattr (meta, SETTINGS, text, sizeof text - 1) > 0)
-    schema_read (AS (pairs, &settings), text);
-  return settings;
-}
 
 /* ---------------------------------------------------------------- this host */
 
@@ -138,7 +105,7 @@ describe (const char *name, const struct pair *file, const char *host)
     record.size,
     metadata_used_bytes (file->key),
     (uint64_t) status.st_ctime,
-    read_settings (meta),
+    deleted_read_settings (meta),
   };
 }
 

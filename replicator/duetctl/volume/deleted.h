@@ -30,6 +30,8 @@ SCHEMA_DECLARE (deleted_list);
 
 /* Stores the settings of CONF with the copy that has the data FILE. */
 void deleted_keep_settings (const struct volume_conf *conf, const char *file);
+/* Returns them.  META is the path of its metadata. */
+struct pairs deleted_read_settings (const char *meta);
 /* Returns the data files of this host that no volume uses, with their pools. */
 struct pairs deleted_find_files (const struct volume_conf *pair);
 /* Describes them.  After printing an error, the result does not exist. */

@@ -267,8 +267,9 @@ int snapshots_before_writes (struct snapshots *snapshots,
                              const struct snapshot_write *writes,
                              uint32_t count);
 /* Frees space, because the store's disk is full.  Temporary snapshots give way
- * first, and then scheduled ones.  After that, all snapshots are marked as lost,
- * unless they are to be kept.  Returns true if the caller should repeat its write.
+ * first, and then scheduled ones.  After that, all snapshots are marked as
+ * lost, unless they are to be kept.  Returns true if the caller should repeat
+ * its write.
  */
 bool snapshots_make_room (struct snapshots *snapshots);
 /* Releases or deletes the temporary snapshots if they take the last room, which
