@@ -149,6 +149,18 @@ weigh_blocks (struct spare *spare, const struct reported_answer *answer)
     }
 }
 
+/* A host answers all the time while the volume has any spare.  If its report is
+ * from before the move that has left SPARE, it lacks the last writes.
+ */
+static bool
+is_outdated (const struct cluster *cluster, const struct spare *spare,
+             const struct reported_copy *copy)
+{
+  return spare->facts.kind == SPARE_SUPERSEDED &&
+    copy->serial < spare->serial &&
+    copy->serial < cluster_entry (cluster, spare->key)->serial;
+}
+
 /* The keeper's answer stays valid when it gets a new peer.  A comparison counts
  * only for the present hosts.
  */
@@ -166,7 +178,7 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
 
     if (!answer->exists ||
         !(reported_state (copy).is_ready || copy->is_in_sync) ||
-        copy->serial < host->value)
+        copy->serial < host->value || is_outdated (cluster, spare, copy))
       continue;
     vector_add (&answers, answer);
     facts->has_own_writes |= is_ahead_of (spare, answer->node, answer->counter,
