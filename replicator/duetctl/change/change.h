@@ -179,6 +179,8 @@ int lock_here (struct change *change, struct change_lock *lock, bool is_shared);
 int lock_others (struct change *change, struct change_lock *lock);
 /* Shares the gate of this host.  Returns the file to close, or -1. */
 int lock_share_gate (void);
+/* The same for the pair's lock: waits for a change, and holds back the next. */
+int lock_share_pair (void);
 /* Waits until the pair's lock on this host is free. */
 void lock_await_pair (void);
 /* Takes the pair's lock on this host, if it is free.  Returns the file or -1.

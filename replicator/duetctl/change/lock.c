@@ -61,15 +61,29 @@ lock_here (struct change *change, struct change_lock *lock, bool is_shared)
   return EXIT_OK;
 }
 
+static int
+share (struct change *change, struct change_lock *lock)
+{
+  if (lock_here (change, lock, true) == EXIT_OK)
+    return lock->fds[0];
+  lock_release (lock);
+  return -1;
+}
+
 int
 lock_share_gate (void)
 {
   struct change change = { .is_optional = false };
 
-  if (lock_here (&change, &change.gate, true) == EXIT_OK)
-    return change.gate.fds[0];
-  lock_release (&change.gate);
-  return -1;
+  return share (&change, &change.gate);
+}
+
+int
+lock_share_pair (void)
+{
+  struct change change = { .is_optional = false };
+
+  return share (&change, &change.pair_lock);
 }
 
 void

@@ -13,6 +13,7 @@
 #include "move.h"
 #include "base/clock.h"
 #include "duetctl/backup/snapshot.h"
+#include "duetctl/change/change.h"
 #include "duetctl/host/host.h"
 #include "duetctl/host/await.h"
 #include "spares.h"
@@ -35,6 +36,7 @@ struct move {
   struct queue_claim *claim;
   bool has_read_keeper, has_warned, is_withdrawn;
   /* The present attempt. */
+  int pair_lock; /* from the stop of the node until the hosts have followed */
   char *control, *other_control;
   struct transfer *transfer;
   char snapshot[CONF_HOST]; /* the newest one */
@@ -321,12 +323,14 @@ pause_link (struct move *move)
 
 /* Writes the next serial to VOLUME.conf, and then stops the node.  If the host
  * reboots now, its old node cannot connect to the peer.  Sets *RANGES to what
- * is not sent yet, unless RANGES is NULL.
+ * is not sent yet, unless RANGES is NULL.  "duetctl apply" and a change of hosts
+ * have to wait from here on, because they would start the node again.
  */
 static bool
 stop_node (struct move *move, struct byte_ranges *ranges)
 {
-  CLEANUP_CLOSE int lock = sync_lock ();
+  move->pair_lock = lock_share_pair ();
+  CLEANUP_CLOSE int lock = move->pair_lock != -1 ? sync_lock () : -1;
 
   if (lock == -1)
     return false;
@@ -476,6 +480,7 @@ move_from_here (struct move *move)
   create_use_once (move->name);
   move->snapshot[0] = '\0';
   move->epoch = 0;
+  move->pair_lock = -1;
   move->control = find_node (move->name, (char[CONF_VOLUME]){ "" });
   done = move->control != NULL && reach_keeper (move) &&
     check_both_nodes (move) && read_keeper_once (move) &&
@@ -488,7 +493,9 @@ move_from_here (struct move *move)
   free (move->control);
   free (move->other_control);
   move->control = move->other_control = NULL;
-  return calls_sync_all (move->cluster, move->change.key) && done;
+  done = calls_sync_all (move->cluster, move->change.key) && done;
+  cleanup_close (&move->pair_lock);
+  return done;
 }
 
 /* Returns true if another attempt follows the one that has failed. */
