@@ -17,6 +17,7 @@ affected='
   replicator/duetctl/commands/move.c    cluster/*
   replicator/duetctl/commands/mirror/*  mirror/* */test-cluster-mirror*
   replicator/duetctl/decide/pl*  cluster/*
+  replicator/duetctl/decide/rooms.*     cluster/*
   replicator/duetctl/mirror/*    mirror/* */test-cluster-mirror*
   replicator/duetctl/monitor/*   monitoring/* */test-cluster-volumes*
   replicator/duetctl/*/pool*     */test-pool* */test-cluster-pools*
@@ -61,6 +62,7 @@ affected='
 costs='
   */test-hosts.sh     130
   */*-no-alarm.sh     280
+  */*-cluster-rooms*  200
   */test-stored-pa*   170
   cluster/*           100
   packages/*           60

@@ -66,6 +66,7 @@ enum option_id {
   OPTION_HOSTS,
   OPTION_NEW_KEYS,
   OPTION_NETWORK,
+  OPTION_ROOM,
   OPTION_WITNESS,
   OPTION_SIZE,
   OPTION_DURABILITY,
@@ -294,6 +295,7 @@ int run_rename (const struct command_line *line);
 int run_setup (const struct command_line *line);
 int run_host (const struct command_line *line);
 int run_host_add (const struct command_line *line);
+int run_host_set (const struct command_line *line);
 int run_host_remove (const struct command_line *line);
 int run_host_maintenance (const struct command_line *line);
 int run_move (const struct command_line *line);

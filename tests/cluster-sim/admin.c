@@ -8,6 +8,7 @@
 #include "duetctl/cluster/shutdown.h"
 #include "duetctl/pair/pair.h"
 #include "queue.h"
+#include "rooms.h"
 
 static const char *const names[] = { "data", "logs", "base-1-disk-0",
                                      "vm-2-disk-0.base-1-disk-0",
@@ -574,6 +575,8 @@ act_among_faults (void)
     admin_ask_health ();
     if (queue_is_used)
       queue_act ();
+    if (rooms_are_used)
+      rooms_act ();
     act_at_random (false);
     pass_time (pick (pick (2) ? 2 * SECOND : 25 * SECOND));
   }
@@ -586,13 +589,17 @@ int
 admin_run (struct process *process UNUSED)
 {
   begin_cluster ();
-  if ((pick (3) == 0 && !admin_prefers_hosts && !queue_is_used) ||
+  if (rooms_are_used)
+    rooms_set_up ();
+  if ((pick (3) == 0 && !admin_prefers_hosts && !queue_is_used &&
+       !rooms_are_used) ||
       drills_wanted[0] != '\0')
     drills_run_one ();
   else
     act_among_faults ();
   recovery_follow_advice ();
   queue_await_end ();
+  rooms_await_end ();
   if (pick (3) == 0)
     use_healthy_cluster ();
   return EXIT_OK;

@@ -6,6 +6,7 @@
  */
 #include "admin.h"
 #include "queue.h"
+#include "rooms.h"
 
 enum { PATIENCE_MS = 200 * SECOND, FOREVER_MS = 100000 * SECOND };
 
@@ -232,6 +233,31 @@ change_address (struct node *node)
   return step;
 }
 
+/* -------------------------------------------------------------------- rooms */
+
+static json_t *
+name_one_room (struct node *node)
+{
+  command_expect_success (
+    command (node->host, "host set %s --room=east", node->host->name));
+  return from_health (node->host);
+}
+
+static json_t *
+name_two_rooms (struct node *node)
+{
+  struct host *hosts[] = { node->host, node->peer_host };
+
+  if (world.host_count == HOSTS_MAX)
+    return NULL;
+  command_expect_success (rooms_name_all (hosts));
+  if (wanted == ADVICE_SEPARATE)
+    command_expect_success (command (hosts[0], "create new 1M --to=%s,%s",
+                                     hosts[0]->name, hosts[1]->name));
+  process_sleep (100 * SECOND);
+  return from_health (hosts[0]);
+}
+
 /* ------------------------------------------------------- volumes and copies */
 
 static json_t *
@@ -327,6 +353,9 @@ static json_t *(*const situations[ADVICE_COUNT]) (struct node *) = {
   [ADVICE_CONTINUE_ADDITION] = interrupt_addition,
   [ADVICE_CANCEL_ADDITION] = interrupt_addition,
   [ADVICE_ADD_HOST] = keep_two_hosts,
+  [ADVICE_ADD_WITNESS] = name_two_rooms,
+  [ADVICE_SET_ROOM] = name_one_room,
+  [ADVICE_SEPARATE] = name_two_rooms,
   [ADVICE_REPAIR] = fill_etcd,
   [ADVICE_REPAIR_ELSEWHERE] = restore_before_addition,
   [ADVICE_APPLY] = change_address,
@@ -356,6 +385,8 @@ complete (const json_t *step)
   const char *lost = strstr (line, "LOST-HOSTS"), *new = strstr (line, "HOST");
   CLEANUP_FREE char *names = recovery_list_lost (desk);
 
+  if (ends_with (line, "=ROOM"))
+    return format_text ("%.*s=west", (int) strcspn (line, "="), line);
   if (lost != NULL)
     return format_text ("%.*s%s", (int) (lost - line), line, names);
   if (new != NULL)

@@ -6,6 +6,7 @@
  */
 #include "admin.h"
 #include "queue.h"
+#include "rooms.h"
 
 #define APPLY_TASK "/etc/duet/pair.applying"
 
@@ -946,6 +947,11 @@ static const struct {
   DRILL (pause_after_queued_rebuild),
   DRILL (remove_two_hosts),
   DRILL (cancel_rebuild),
+  DRILL (lose_room),
+  DRILL (lose_witness),
+  DRILL (empty_room),
+  DRILL (cancel_separation),
+  DRILL (interrupt_addition_of_witness),
   DRILL (lose_both_hosts_during_move),
   DRILL (lose_commit_of_move),
   DRILL (create_beside_read_only_pool),

@@ -9,6 +9,7 @@
 
 #include "admin.h"
 #include "queue.h"
+#include "rooms.h"
 
 enum {
   DEFAULT_SEEDS = 50,
@@ -103,10 +104,10 @@ run_seeds (uint64_t first, uint64_t count, bool keeps_going)
     failed += !run_seed (first + done, choose_host_count (first + done),
                          admin_run);
   dprintf (STDOUT_FILENO,
-           "%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed%s%s%s%s\n",
+           "%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed%s%s%s%s%s\n",
            done, first, failed, drills_wanted[0] != '\0' ? ", --drill " : "",
            drills_wanted, admin_prefers_hosts ? ", --host-changes" : "",
-           queue_is_used ? ", --queue" : "");
+           queue_is_used ? ", --queue" : "", rooms_are_used ? ", --rooms" : "");
   return failed == 0;
 }
 
@@ -137,7 +138,10 @@ run_as_test (void)
   queue_is_used = true;
   if (!run_seeds (1, count, false))
     return false;
-  queue_is_used = false;
+  rooms_are_used = true;
+  if (!run_seeds (1, count, false))
+    return false;
+  queue_is_used = rooms_are_used = false;
   admin_prefers_hosts = true;
   return run_seeds (1, count, false) && run_interruptions (1, "");
 }
@@ -151,6 +155,7 @@ main (int argc, char **argv)
     { "drill", required_argument, NULL, 'd' },
     { "host-changes", no_argument, NULL, 'h' },
     { "queue", no_argument, NULL, 'q' },
+    { "rooms", no_argument, NULL, 'r' },
     { "interrupt", optional_argument, NULL, 'i' },
     { "all-phases", no_argument, NULL, 'p' },
     { "all-steps", no_argument, NULL, 'a' },
@@ -176,6 +181,7 @@ main (int argc, char **argv)
     case 'd': drills_wanted = optarg; break;
     case 'h': admin_prefers_hosts = true; break;
     case 'q': queue_is_used = true; break;
+    case 'r': rooms_are_used = true; break;
     case 'i': change = optarg != NULL ? optarg : ""; break;
     case 'p': interruptions.grain = AT_ALL_PHASES; break;
     case 'a': interruptions.grain = AT_ALL_STEPS; break;
@@ -186,7 +192,8 @@ main (int argc, char **argv)
       fprintf (
         stderr,
         "usage: cluster-sim [--seed FIRST] [--seeds COUNT] "
-        "[--drill NAME] [--host-changes] [--queue] [--keep-going] [--trace]\n"
+        "[--drill NAME] [--host-changes] [--queue] [--rooms] "
+        "[--keep-going] [--trace]\n"
         "       cluster-sim --interrupt[=CHANGE] [--all-phases | --all-steps] "
         "[--seed SEED] [--only NUMBER] [--trace]\n");
       return EXIT_USAGE;

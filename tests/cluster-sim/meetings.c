@@ -11,6 +11,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/commands/audit.h"
 #include "queue.h"
+#include "rooms.h"
 
 /* What an operation is about. */
 static struct {
@@ -87,14 +88,27 @@ remove_lost_host (const char *words)
   return remove_host (words);
 }
 
+static struct process *
+await_job_of_timers (void)
+{
+  for (int i = 0; i < 600 && queue_find_busy_job () == NULL; i++)
+    process_sleep (100);
+  return NULL;
+}
+
 /* The timers queue a rebuild, if the host stays away for long enough. */
 static struct process *
 await_rebuild (const char *words UNUSED)
 {
   world_cut_power (subject.hosts[0], 90 * SECOND);
-  for (int i = 0; i < 600 && queue_find_busy_job () == NULL; i++)
-    process_sleep (100);
-  return NULL;
+  return await_job_of_timers ();
+}
+
+static struct process *
+await_separation (const char *words UNUSED)
+{
+  command_await (rooms_name_all (subject.hosts));
+  return await_job_of_timers ();
 }
 
 static struct process *
@@ -130,6 +144,8 @@ static const struct {
   { "apply", run_anywhere, "apply --new-keys --yes" },
   { "finish", run_anywhere, "finish" },
   { "host add", add_host, "--yes" },
+  { "host add", add_host, "--room=witness --yes" },
+  { "host set", await_separation, "" },
   { "host repair", run_anywhere, "host repair --yes" },
   { "host remove", remove_host, "--yes" },
   { "host remove", remove_lost_host, "--yes" },

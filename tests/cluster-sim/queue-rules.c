@@ -15,6 +15,7 @@ static struct {
 #define state_of(volume)   states[(volume) -model_volumes.list]
 #define volume_of(key)     rules_volume (strtoull (key, NULL, 16))
 #define is_kind(job, kind) text_is (job, "kind", kind)
+#define is_plan(job)       (is_kind (job, "rebalance") || is_kind (job, "separation"))
 #define is_open(job) \
   (count_of (job, "moves") > 0 || count_of (job, "leaving") > 0)
 
@@ -74,17 +75,17 @@ check_claims (const json_t *old, const json_t *new)
     const struct model_volume *volume = volume_of (text_at (move, "key"));
     unsigned attempts = (unsigned) number_at (move, "attempts");
 
-    state_of (volume).is_planned |= is_kind (new, "rebalance");
+    state_of (volume).is_planned |= is_plan (new);
     if (number_at (move, "began_s") == 0 || was_claimed (old, move))
       continue;
     trace ("CLAIM of %s for job %" PRIu64 ", attempt %u", volume->name,
            number_at (new, "id"), attempts);
     require (!is_true (new, "paused") && !is_true (new, "cancelled"),
              "queue: a move begins after a pause or a cancellation");
-    require (!is_kind (new, "rebalance") ||
-               !maintenance_is_active (&maintenance),
+    require (!is_plan (new) || !maintenance_is_active (&maintenance),
              "queue: a move begins during a maintenance");
-    require (attempts <= QUEUE_ATTEMPTS, "queue: a move is tried too often");
+    require (attempts <= QUEUE_ATTEMPTS || is_kind (new, "separation"),
+             "queue: a move is tried too often");
   }
 }
 
@@ -122,7 +123,7 @@ static void
 check_new_job (const struct job *command, const json_t *job)
 {
   /* Each command for hosts first finishes an interrupted removal. */
-  require (is_kind (job, "rebuild") ||
+  require (is_kind (job, "rebuild") || is_kind (job, "separation") ||
              (command != NULL &&
               (is_kind (job, "removal") ? command->changes_hosts
                                         : is_kind (job, command->verb))),
@@ -159,10 +160,9 @@ check_reservations (const json_t *after)
     require (move != NULL, "queue: %s moves without a claim", volume->name);
     require (!is_move || !is_kind (job, "rebuild"),
              "queue: %s moves without a command", volume->name);
-    require (!is_kind (job, "rebalance") || !state_of (volume).must_stay,
+    require (!is_plan (job) || !state_of (volume).must_stay,
              "queue: the move of %s disconnects a client", volume->name);
-    require (is_move ||
-               (is_true (move, "gives_up") && !is_kind (job, "rebalance")),
+    require (is_move || (is_true (move, "gives_up") && !is_plan (job)),
              "queue: the move of %s gives up an outdated copy", volume->name);
   }
 }

@@ -33,7 +33,7 @@ recovery_end_faults (void)
 {
   trace ("THE FAULTS END");
   world.fault_odds = 0;
-  world.etcd_down_until_ms = 0;
+  world.etcd_down_until_ms = world.rooms_cut_until_ms = 0;
   for (size_t i = 0; i < world.etcd_count; i++)
     world.etcds[i].full_until_ms = 0;
   host_foreach (host) {
@@ -286,6 +286,9 @@ follow_problems (struct host *host)
   list_foreach (problem, json_object_get (view, "problems")) {
     trace ("PROBLEM on %s: %s: %s", host->name, text_at (problem, "subject"),
            text_at (problem, "text"));
+    /* rooms_await_end checks that these end without a command. */
+    if (text_is (problem, "kind", PROBLEM_ROOM))
+      continue;
     list_foreach (step, json_object_get (problem, "advice")) {
       act_by_hand (problem, step);
       if (starts_with (text_at (step, "command"), "duetctl pool "))

@@ -3,6 +3,7 @@
  * rules.c: the rules that hold at any time.  README.md lists them.
  */
 #include "queue.h"
+#include "rooms.h"
 
 enum {
   /* A host may act on a report of this age.  That is its lease, and a late
@@ -428,6 +429,7 @@ rules_check_record (struct job *job, struct model_etcd *etcd, json_t *record,
     check_transaction (job, before, after);
     check_maintenance (before, after);
     queue_check_transaction (job, before, after);
+    rooms_check_transaction (before, after);
     return;
   }
   trace ("NEW ETCD %s", etcd->id);

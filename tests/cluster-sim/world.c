@@ -119,12 +119,27 @@ world_find_host (const char *name)
   return NULL;
 }
 
+const char *
+world_room (const struct host *host)
+{
+  return text_at (json_object_get (world.record, "rooms"), host->name);
+}
+
+static bool
+is_cut (const struct host *a, const struct host *b)
+{
+  return world.now_ms < world.rooms_cut_until_ms &&
+    !is_word (world_room (a), world_room (b)) &&
+    !is_word (world_room (a), "witness") &&
+    !is_word (world_room (b), "witness");
+}
+
 bool
 world_connects (const struct host *a, const struct host *b)
 {
   return a == b ||
     (a->is_on && b->is_on && !has_trouble (a, HOST_ISOLATED) &&
-     !has_trouble (b, HOST_ISOLATED));
+     !has_trouble (b, HOST_ISOLATED) && !is_cut (a, b));
 }
 
 void

@@ -218,6 +218,7 @@ extern struct model_world {
   struct model_etcd etcds[ETCDS_MAX];
   size_t etcd_count;
   uint64_t etcd_down_until_ms;
+  uint64_t rooms_cut_until_ms; /* only a witness reaches all rooms */
   /* The newest record, and the instance that has it. */
   json_t *record;
   struct model_etcd *etcd;
@@ -260,6 +261,8 @@ void world_tick (void);
 struct host *world_find_host (const char *name);
 /* Returns the view of the cluster that HOST has last saved, or NULL. */
 json_t *world_load_view (const struct host *host);
+/* Returns the room that the record has for HOST, or "". */
+const char *world_room (const struct host *host);
 bool world_connects (const struct host *a, const struct host *b);
 /* Does not return if the calling process runs on HOST. */
 void world_cut_power (struct host *host, uint64_t for_ms);

@@ -140,7 +140,7 @@ START_TEST (a_new_volume_without_a_place_is_refused)
                                  .target = NO_HOST };
 
   complain_silence (true);
-  ck_assert_int_eq (view_choose (&cluster, &volume, 0), NO_HOST);
+  ck_assert_int_eq (view_choose (&cluster, &volume, NO_HOST, 0), NO_HOST);
 }
 END_TEST
 

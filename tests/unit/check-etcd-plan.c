@@ -123,18 +123,20 @@ check_step (const struct etcd_view *view)
 {
   struct etcd_step step = etcd_plan_members (view);
   int voters = 0, working = 0;
+  bool removes_working = false;
 
   for (int i = 0; i < view->member_count; i++) {
     const struct etcd_member *member = &view->members[i];
     bool is_removed = step.action == ETCD_PLAN_REMOVE && step.member == i;
 
-    if (is_removed && !member->is_learner && !member->is_silent)
-      ck_abort_msg ("a working voter is removed");
+    removes_working |= is_removed && !member->is_learner && !member->is_silent;
     if (step.host != NO_HOST && member->host == step.host && !is_removed)
       ck_abort_msg ("a host gets a second member");
     voters += !member->is_learner && !is_removed;
     working += !member->is_learner && !member->is_silent;
   }
+  if (removes_working && (working <= voters || voters < ETCD_VOTERS))
+    ck_abort_msg ("a voter is removed that works, and is needed");
   if (step.action != ETCD_PLAN_KEEP && working <= voters / 2)
     ck_abort_msg ("a step leaves no quorum");
   if ((step.action == ETCD_PLAN_ADD || step.action == ETCD_PLAN_PROMOTE) &&

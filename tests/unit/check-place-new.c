@@ -56,9 +56,10 @@ START_TEST (a_new_volume_gets_room_to_grow)
   view.volumes = &volume;
   volume.is_wanted[0] = true;
   volume.full_bytes = creations[_i].size;
-  volume.hosts[0] = place_choose (&view, &volume);
+  volume.hosts[0] = place_choose (&view, &volume, NO_HOST);
   ck_assert_int_eq (volume.hosts[0], creations[_i].first);
-  ck_assert_int_eq (place_choose (&view, &volume), creations[_i].second);
+  ck_assert_int_eq (place_choose (&view, &volume, NO_HOST),
+                    creations[_i].second);
 }
 END_TEST
 
@@ -143,11 +144,11 @@ START_TEST (copies_and_queued_moves_count)
   volumes[0].hosts[0] = 0;
   volumes[0].hosts[1] = 1;
   volumes[0].is_in_sync = true;
-  ck_assert_int_eq (place_choose (&view, &volumes[1]), 2);
+  ck_assert_int_eq (place_choose (&view, &volumes[1], NO_HOST), 2);
   volumes[0].is_queued_for[2] = true;
-  ck_assert_int_eq (place_choose (&view, &volumes[1]), 0);
+  ck_assert_int_eq (place_choose (&view, &volumes[1], NO_HOST), 0);
   view.pools[0][0].is_draining = volumes[1].is_wanted[0] = true;
-  ck_assert_int_eq (place_choose (&view, &volumes[1]), 1);
+  ck_assert_int_eq (place_choose (&view, &volumes[1], NO_HOST), 1);
   /* None of that causes a refusal. */
   ck_assert_int_eq (place_check (&view, &volumes[1], 0), PLACE_OK);
 }

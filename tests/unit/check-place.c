@@ -114,15 +114,15 @@ START_TEST (a_spare_gives_its_room_only_to_a_rebuild)
                                  .spare_bytes = { [2] = 600 } };
   struct place_view view = make_view (4, 400, &volume, 1);
 
-  ck_assert_int_eq (place_choose (&view, &volume), 2);
+  ck_assert_int_eq (place_choose (&view, &volume, volume.hosts[1]), 2);
   ck_assert (place_needs_eviction (&view, &volume, 2));
   view.pools[3][0].free_bytes = 800;
-  ck_assert_int_eq (place_choose (&view, &volume), 3);
+  ck_assert_int_eq (place_choose (&view, &volume, volume.hosts[1]), 3);
   ck_assert (!place_needs_eviction (&view, &volume, 3));
   view.pools[3][0].is_read_only = true;
   ck_assert_int_eq (place_check (&view, &volume, 3), PLACE_READ_ONLY);
   volume.source = NO_HOST;
-  ck_assert_int_eq (place_choose (&view, &volume), NO_HOST);
+  ck_assert_int_eq (place_choose (&view, &volume, volume.hosts[1]), NO_HOST);
 }
 END_TEST
 
@@ -145,7 +145,7 @@ START_TEST (empty_volumes_are_spread)
                                      .size_bytes = new_sizes[_i],
                                      .is_wanted = { _i == 0 } };
     for (int i = 0; i < 2; i++) {
-      volume->hosts[i] = place_choose (&view, volume);
+      volume->hosts[i] = place_choose (&view, volume, NO_HOST);
       ck_assert_int_ne (volume->hosts[i], NO_HOST);
       copies[volume->hosts[i]]++;
     }

@@ -10,6 +10,7 @@
 
 #include "check-suite.h"
 #include "duetctl/decide/rebalance.h"
+#include "duetctl/decide/rooms.h"
 #include "splitmix.h"
 
 enum { VOLUMES_MAX = 1000, POOLS = 2, TOTAL = 1000000 };
@@ -168,8 +169,12 @@ carry_out (struct scene *scene, const struct scene *planned,
     if (bytes > 0 &&
         bytes + to->total_bytes / 100 * PLACE_RESERVE_PERCENT > to->free_bytes)
       ck_abort_msg ("a move takes the reserve of a pool");
+    if (move->reason != REBALANCE_EMPTY &&
+        rooms_joins (&scene->view, volume, move->from, move->to))
+      ck_abort_msg ("a move brings both copies into one room");
     if (move->reason != REBALANCE_EMPTY && move->reason != REBALANCE_REBUILD &&
-        volume->is_wanted[move->from] && !volume->is_wanted[move->to])
+        move->reason != REBALANCE_APART && volume->is_wanted[move->from] &&
+        !volume->is_wanted[move->to])
       ck_abort_msg ("a guest loses its local copy");
     move_copy (scene, index, move->from, move->to);
     moved += bytes;
@@ -282,6 +287,40 @@ START_TEST (a_plan_is_safe_and_final)
 }
 END_TEST
 
+/* Could a copy of VOLUME go to another room? */
+static bool
+could_move_apart (const struct place_volume *volume)
+{
+  for (int i = 0; i < scene.view.host_count; i++)
+    if (!rooms_are_same (scene.view.hosts, volume->hosts[0], i) &&
+        place_check (&scene.view, volume, i) == PLACE_OK)
+      return rebalance_can_move (&scene.view, volume);
+  return false;
+}
+
+START_TEST (a_plan_keeps_the_copies_in_different_rooms)
+{
+  static const char *const rooms[] = { "east", "west", "north" };
+  int clusters = sizes[_i].clusters * short_or_long (1, 30);
+
+  for (int seed = 0; seed < clusters; seed++) {
+    random_state = number_from ("SEED", 1) + (uint64_t) seed;
+    make_scene (&scene, 3 + pick (HOSTS_MAX - 2), sizes[_i].volumes, false);
+    for (int i = 0; i < scene.view.host_count; i++)
+      scene.view.hosts[i].room = rooms[pick (2 + seed % 2)];
+    if (pick (2)) {
+      copy_scene (&other, &scene);
+      carry_out (&scene, &other, rebalance_separate (&other.view));
+    }
+    rebalance (&scene);
+    view_foreach (volume, &scene.view)
+      if (rooms_has_both (&scene.view, volume) && could_move_apart (volume))
+        ck_abort_msg ("seed %d: two copies stay in one room", seed);
+    ck_assert_msg (count_moves (&scene) == 0, "seed %d: a second plan", seed);
+  }
+}
+END_TEST
+
 START_TEST (an_emptied_host_keeps_only_what_cannot_leave)
 {
   int emptied = 0;
@@ -302,7 +341,7 @@ START_TEST (an_emptied_host_keeps_only_what_cannot_leave)
       if (place_has_copy (volume, 0) &&
           (pool == ALL_POOLS || volume->pool == (unsigned) pool))
         ck_assert (!rebalance_can_move (&scene.view, volume) ||
-                   place_choose (&scene.view, volume) == NO_HOST);
+                   place_choose (&scene.view, volume, 0) == NO_HOST);
   }
 }
 END_TEST
@@ -541,6 +580,8 @@ main (void)
   setlinebuf (stdout);
   tcase_set_timeout (plans, 600);
   tcase_add_loop_test (plans, a_plan_is_safe_and_final, 0,
+                       sizeof sizes / sizeof sizes[0]);
+  tcase_add_loop_test (plans, a_plan_keeps_the_copies_in_different_rooms, 0,
                        sizeof sizes / sizeof sizes[0]);
   tcase_add_test (plans, an_emptied_host_keeps_only_what_cannot_leave);
   tcase_add_test (plans, a_new_host_gets_its_share);

@@ -45,6 +45,7 @@ struct apply {
   struct pairs files;
   /* The volumes whose only copy the user has confirmed. */
   struct flags confirmed;
+  struct pairs rooms;   /* of "host add --room", by the name of each host */
   const char *key_name; /* name of the new keys; NULL: the keys stay */
   /* For "duetctl set": the only volume of the command, and the line that its
    * VOLUME.conf gets.  Otherwise NULL.

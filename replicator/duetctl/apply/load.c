@@ -58,6 +58,7 @@ apply_clear (struct apply *apply)
   conf_free (apply->pair);
   pairs_clear (&apply->files);
   flags_clear (&apply->confirmed);
+  pairs_clear (&apply->rooms);
   free (apply->old_pair);
   apply_task_clear (&apply->task);
   free (apply->new_key_name);

@@ -157,10 +157,11 @@ bool view_check_move (const struct cluster *cluster,
 const char *view_explain_refusal (const struct cluster *cluster,
                                   const struct place_volume *volume, int host);
 /* Checks the host WANTED for a copy of VOLUME, or chooses one if it is NO_HOST.
- * Returns the host, or NO_HOST after printing the reasons.
+ * FROM is as for place_choose.  Returns the host, or NO_HOST after printing the
+ * reasons.
  */
 int view_choose (const struct cluster *cluster,
-                 const struct place_volume *volume, int wanted);
+                 const struct place_volume *volume, int from, int wanted);
 
 /* ----------------------------------------------------------------- report.c */
 

@@ -14,6 +14,7 @@
 #include "duetctl/output/waiting.h"
 #include "duetctl/apply/apply.h"
 #include "etcd-move.h"
+#include "host-rooms.h"
 #include "members.h"
 #include "queue.h"
 
@@ -126,6 +127,8 @@ static void
 replace_hosts (const struct apply *apply, struct cluster_record *record)
 {
   list_hosts (apply, &record->hosts);
+  host_rooms_set (record, apply->rooms);
+  host_rooms_prune (record);
   queue_edit_follow_hosts (record, apply->change->request.leaving.count == 0);
   vector_foreach (host, record->hosts)
     if (names_is_host (host->name, record->maintenance.host))
@@ -472,10 +475,24 @@ move_to_new_etcd (struct apply *apply, struct cluster_record *record,
   return status;
 }
 
-/* A new host may find none of the members that pair.conf lists. */
+static bool
+set_rooms (struct cluster *cluster, void *apply)
+{
+  host_rooms_set (&cluster->record, ((const struct apply *) apply)->rooms);
+  return true;
+}
+
+/* After an interruption, a timer adds the new host, so its room comes first.
+ * That host may find none of the members that pair.conf lists.
+ */
 static int
 keep_etcd (struct apply *apply)
 {
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (apply->rooms.count > 0 &&
+      !(cluster_open (&cluster) && cluster_update (&cluster, set_rooms, apply)))
+    return EXIT_REFUSED;
   const char *path = instance_urls_path (conf_value (apply->pair, "etcd-ca"));
 
   CLEANUP_FREE char *text = shared_files_text (path);

@@ -435,7 +435,9 @@ remove_member (struct members *members, int member)
   int host = members->view.members[member].host;
 
   announce (members, "Removing the member of etcd", host);
-  if (!members->is_commanded)
+  if (!members->is_commanded &&
+      (members->view.members[member].is_silent ||
+       members->view.members[member].is_learner))
     note_failure (members, host);
   return change_by_id (members, "remove", member);
 }

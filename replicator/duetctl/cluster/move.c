@@ -78,7 +78,7 @@ check_direct_clients (struct move *move, const struct node_state *node,
 {
   if (move->has_warned || node->direct_connections == 0)
     return true;
-  if (move->claim->kind == QUEUE_FOR_REBALANCE)
+  if (queue_is_planned (move->claim->kind))
     return fail_with (false,
                       "%s: the move would disconnect a client without a proxy "
                       "from %s.",
@@ -643,7 +643,7 @@ move_check_hosts (const struct cluster *cluster,
                       view_name (cluster, from));
   if (!view_check_move (cluster, volume, from))
     return false;
-  *to = view_choose (cluster, volume, *to);
+  *to = view_choose (cluster, volume, from, *to);
   return *to != NO_HOST && calls_check_host (cluster, *to) &&
     calls_check_host (cluster, place_peer (volume, from));
 }

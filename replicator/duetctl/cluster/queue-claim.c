@@ -7,13 +7,7 @@
 #include "duetctl/host/task.h"
 #include "queue.h"
 
-enum {
-  STEPS_MAX = 8, /* of a job in the record */
-  /* After a failure.  If a host has died, its report expires in this time.  The
-   * move then waits for that host, and keeps its other attempts.
-   */
-  RETRY_S = 60,
-};
+enum { STEPS_MAX = 8 }; /* of a job in the record */
 
 bool
 queue_claim_is_due (const struct cluster *cluster,
@@ -23,11 +17,11 @@ queue_claim_is_due (const struct cluster *cluster,
     (uint64_t) time (NULL);
 
   if (move->verdict != QUEUE_READY ||
-      move->runner != view_index (cluster, cluster->me) || left_s <= RETRY_S)
+      move->runner != view_index (cluster, cluster->me) ||
+      left_s <= queue_retry_s (move->kind, move->attempts))
     return false;
   /* A repair must not wait for an interrupted change of hosts. */
-  return move->kind != QUEUE_FOR_REBALANCE ||
-    !task_exists (PAIR_NAME, TASK_APPLY);
+  return !queue_is_planned (move->kind) || !task_exists (PAIR_NAME, TASK_APPLY);
 }
 
 /* One process of a host runs the moves of a volume.  So another claim of this
@@ -78,6 +72,10 @@ store_claim (struct cluster *cluster, void *argument)
     stored->was_claimed = true;
     stored->attempts++;
     stored->began_s = (uint64_t) time (NULL);
+    /* Without a limit, a move that crashes would begin again and again. */
+    if (stored->attempts >= QUEUE_ATTEMPTS)
+      stored->retry_s = stored->began_s +
+        queue_retry_s (move->kind, stored->attempts);
     return true;
   }
   return has_dropped;
@@ -168,7 +166,7 @@ count_late_move (struct cluster_job *job, const struct queue_claim *claim)
   return true;
 }
 
-/* Nobody may watch a rebalance, so only its moves get further attempts. */
+/* Nobody may watch a planned move, so only such moves get further attempts. */
 static bool
 store_result (struct cluster *cluster, void *argument)
 {
@@ -182,8 +180,9 @@ store_result (struct cluster *cluster, void *argument)
   lists_set_text (&move->error, claim->error != NULL ? claim->error : "");
   advice_free (&move->advice);
   advice_extend (&move->advice, claim->advice);
-  if (claim->error != NULL && claim->kind == QUEUE_FOR_REBALANCE)
-    move->retry_s = (uint64_t) time (NULL) + RETRY_S;
+  if (claim->error != NULL && queue_is_planned (claim->kind))
+    move->retry_s = (uint64_t) time (NULL) +
+      queue_retry_s (claim->kind, move->attempts);
   else if (claim->error != NULL)
     move->has_failed = !claim->must_wait;
   else if (claim->kind != QUEUE_FOR_REBUILD) {

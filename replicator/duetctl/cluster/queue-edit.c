@@ -2,6 +2,7 @@
 /*
  * queue-edit.c: the transactions that add, change and end jobs.
  */
+#include "duetctl/decide/rooms.h"
 #include "duetctl/history/history.h"
 #include "queue.h"
 
@@ -19,6 +20,17 @@ queue_edit_new_move (const struct cluster *cluster,
   snprintf (move.key, ID_TEXT, "%s", volume->key);
   snprintf (move.from, ID_TEXT, "%s", view_host (cluster, from));
   snprintf (move.to, ID_TEXT, "%s", view_host (cluster, to));
+  return move;
+}
+
+struct queued_move
+queue_edit_planned_move (const struct cluster *cluster,
+                         const struct rebalance_move *planned)
+{
+  struct queued_move move = queue_edit_new_move (cluster, planned->volume,
+                                                 planned->from, planned->to);
+
+  move.reason = lists_copy_text (cluster_record_reason_word (planned->reason));
   return move;
 }
 
@@ -203,6 +215,17 @@ cancel_job (struct cluster_job *job)
   queued_moves_clear (&job->moves);
 }
 
+/* The timers would otherwise queue the separation again at once. */
+static void
+keep_in_rooms (struct cluster *cluster)
+{
+  const struct place_view *view = view_build (cluster);
+
+  view_foreach (volume, view)
+    if (rooms_has_both (view, volume))
+      cluster_find_entry (cluster, volume->key)->stays_in_room = true;
+}
+
 static bool
 store_cancellation (struct cluster *cluster, void *argument)
 {
@@ -213,6 +236,8 @@ store_cancellation (struct cluster *cluster, void *argument)
     return false;
   queued_moves_set (change->moves, &job->moves);
   cancel_job (job);
+  if (cluster_record_kind (job) == QUEUE_FOR_SEPARATION)
+    keep_in_rooms (cluster);
   return true;
 }
 
@@ -316,7 +341,7 @@ count_move (const struct cluster *cluster, struct cluster_job *job,
   }
   else
     job->skipped++;
-  if (move->kind == QUEUE_FOR_REBALANCE || is_failure (move))
+  if (queue_is_planned (move->kind) || is_failure (move))
     lists_set (events, name,
                files_text ("%s: the move from %s to %s is %s%s", job->kind,
                            format_or_dash (from), format_or_dash (to), result,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * queue.h: the jobs of the record.  "move", "host remove", "rebalance" and the
- * loss of a copy each add a job, and the moves of all jobs are one queue.
+ * queue.h: the jobs of the record.  "move", "host remove", "rebalance", the
+ * loss of a copy, and copies in one room each add a job.  The moves of all jobs
+ * are one queue.
  *
  * No host leads it.  decide/queue.h says which host runs each move, and when.
  * That host claims the move, and runs it in a unit.  A command only adds its
@@ -82,6 +83,10 @@ bool queue_view_check_releases (const struct cluster *cluster);
 struct queued_move queue_edit_new_move (const struct cluster *cluster,
                                         const struct place_volume *volume,
                                         int from, int to);
+/* The same for a move of a plan.  The result owns its reason. */
+struct queued_move
+queue_edit_planned_move (const struct cluster *cluster,
+                         const struct rebalance_move *planned);
 
 /* Adds a job of KIND with MOVES, which removes the hosts LEAVING.  If an open
  * job does the same, that one continues, with the further moves.  Returns the

@@ -10,6 +10,7 @@
  */
 #include "base/clock.h"
 #include "cluster.h"
+#include "duetctl/decide/rooms.h"
 #include "duetctl/history/history.h"
 #include "duetctl/run/reach.h"
 #include "queue.h"
@@ -70,6 +71,22 @@ note_eviction (struct cluster *cluster, const struct place_volume *volume,
   return true;
 }
 
+/* If the user takes a working copy out of its room, it must not return by
+ * itself, perhaps to a disk that is about to be exchanged.
+ */
+static bool
+stays_in_room (const struct place_view *view, const struct place_volume *volume,
+               const struct replacement *change)
+{
+  enum queue_kind kind = change->claim->kind;
+
+  return (kind == QUEUE_FOR_MOVE || kind == QUEUE_FOR_REBALANCE) &&
+    volume->has_two_members &&
+    rooms_are_same (view->hosts, place_peer (volume, change->from),
+                    change->to) &&
+    (volume->stays_in_room || !rooms_has_both (view, volume));
+}
+
 static bool
 reserve (struct cluster *cluster, void *argument)
 {
@@ -96,13 +113,14 @@ reserve (struct cluster *cluster, void *argument)
       cluster->view.hosts[keeper].is_in_maintenance &&
       !view_check_move (cluster, volume, me))
     return false;
-  change->to = view_choose (cluster, volume, change->to);
+  change->to = view_choose (cluster, volume, change->from, change->to);
   change->serial = cluster->record.revision;
   entry->is_filling = true;
   entry->filling_bytes = volume->bytes[me];
   cluster_next_clear (&entry->next);
   entry->next = (struct cluster_next){ .exists = true,
                                        .serial = change->serial };
+  entry->next.stays_in_room = stays_in_room (&cluster->view, volume, change);
   strcpy (entry->next.owner, cluster->me);
   snprintf (entry->next.from, ID_TEXT, "%s", view_host (cluster, change->from));
   snprintf (entry->next.to, ID_TEXT, "%s", view_host (cluster, change->to));
@@ -184,6 +202,7 @@ commit (struct cluster *cluster, void *argument)
     strcpy (entry->moved.from, from);
   }
   entry->serial = change->serial;
+  entry->stays_in_room = entry->next.stays_in_room;
   if (text != NULL) {
     free ((char *) entry->text);
     entry->text = text;
@@ -267,9 +286,9 @@ replace_rebuild (struct cluster *cluster, struct replacement *change)
 static int
 choose_running_host (struct cluster *cluster, const struct place_volume *volume)
 {
-  int to;
+  int from = place_peer (volume, view_index (cluster, cluster->me)), to;
 
-  while ((to = view_choose (cluster, volume, NO_HOST)) != NO_HOST &&
+  while ((to = view_choose (cluster, volume, from, NO_HOST)) != NO_HOST &&
          !reach_has_ssh (calls_node (cluster, view_host (cluster, to))))
     cluster->view.hosts[to].is_up = FACT_NO;
   return to;

@@ -16,6 +16,7 @@
 #include "duetctl/host/world-store.h"
 #include "duetctl/load/guest-load.h"
 #include "health/cluster-view.h"
+#include "host-rooms.h"
 #include "queue.h"
 #include "shutdown.h"
 #include "spares.h"
@@ -374,6 +375,7 @@ list_findings (const struct cluster *cluster)
   vector_foreach (host, cluster->record.hosts)
     check_host (cluster, host->id, &findings);
   add_kept_spares (cluster, &findings);
+  host_rooms_judge (cluster, &findings);
   return findings;
 }
 
@@ -399,6 +401,7 @@ report_hosts (const struct cluster *cluster)
 
     item.name = lists_copy_text (item.name);
     item.id = lists_copy_text (item.id);
+    item.room = lists_copy_text (item.room);
     item.state = lists_copy_text (item.state);
     item.has_copies = true;
     vector_foreach (entry, cluster->record.volumes)

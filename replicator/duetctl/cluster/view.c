@@ -166,6 +166,7 @@ describe_volume (struct cluster *cluster, const char *key)
 
   volume.key = key;
   volume.size_bytes = entry->first_size;
+  volume.stays_in_room = entry->stays_in_room;
   volume.target = view_index (cluster, entry->next.to);
   volume.is_in_sync = entry->hosts.count == CONF_NODES;
   volume.has_two_members = volume.is_in_sync;
@@ -222,6 +223,7 @@ view_describe_host (const struct cluster *cluster,
   return (struct world_host){
     .name = host->name,
     .id = host->id,
+    .room = cluster_record_room (&cluster->record, host->name),
     .state = is_up ? state : "away",
     .is_up = is_up ? FACT_YES : FACT_NO,
     .is_leaving = is_leaving,
@@ -326,6 +328,7 @@ view_explain_refusal (const struct cluster *cluster,
   static const char *const texts[] = {
     [PLACE_OK] = "has too little room for this and the earlier moves",
     [PLACE_HAS_COPY] = "has one already",
+    [PLACE_WITNESS] = "is a witness",
     [PLACE_AWAY] = "is away",
     [PLACE_LEAVING] = "is being removed",
     [PLACE_MAINTENANCE] = "is in maintenance",
@@ -365,10 +368,10 @@ advise_place (const struct cluster *cluster, const struct place_volume *volume,
 
 int
 view_choose (const struct cluster *cluster, const struct place_volume *volume,
-             int wanted)
+             int from, int wanted)
 {
   const struct place_view *view = &cluster->view;
-  int host = wanted != NO_HOST ? wanted : place_choose (view, volume);
+  int host = wanted != NO_HOST ? wanted : place_choose (view, volume, from);
   CLEANUP_FREE char *reasons = NULL;
 
   if (host != NO_HOST && place_check (view, volume, host) == PLACE_OK)

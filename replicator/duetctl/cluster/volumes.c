@@ -13,6 +13,7 @@
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
+#include "host-rooms.h"
 
 enum { SERVE_MS = 60000 };
 
@@ -252,7 +253,7 @@ choose_host (struct cluster *cluster, struct place_volume *volume,
 
   if (wanted != NULL && (host = view_find_host (cluster, wanted)) == NO_HOST)
     return NO_HOST;
-  while ((chosen = view_choose (cluster, volume, host)) != NO_HOST &&
+  while ((chosen = view_choose (cluster, volume, NO_HOST, host)) != NO_HOST &&
          !calls_confirm_host (cluster, chosen))
     ;
   return chosen;
@@ -267,9 +268,11 @@ has_absent_host (const struct cluster *cluster, const char *pool)
   vector_foreach (host, cluster->record.hosts) {
     const struct report *report = cluster_report_of (cluster, host->id);
     const struct pool_facts *state = vector_find (report->pools, name, pool);
+    const struct world_host *facts = &cluster->view
+                                        .hosts[view_index (cluster, host->id)];
 
-    if (cluster->view.hosts[view_index (cluster, host->id)].is_up == FACT_YES ||
-        cluster_record_is_leaving (&cluster->record, host->id))
+    if (facts->is_up == FACT_YES || facts->is_leaving ||
+        world_is_witness (facts))
       continue;
     if (report->exists ? state != NULL && state->is_mounted
                        : strcmp (pool, POOL_DEFAULT) == 0 ||
@@ -289,7 +292,7 @@ must_begin_alone (struct cluster *cluster, const struct place_volume *volume,
 {
   int host;
 
-  while ((host = place_choose (&cluster->view, volume)) != NO_HOST)
+  while ((host = place_choose (&cluster->view, volume, NO_HOST)) != NO_HOST)
     if (calls_confirm_host (cluster, host))
       return false;
   return has_absent_host (cluster, pool);
@@ -394,6 +397,14 @@ choose_hosts (struct cluster *cluster, const struct work *work,
 }
 
 static bool
+are_in_one_room (const struct cluster *cluster, struct counts hosts)
+{
+  return hosts.count == CONF_NODES &&
+    rooms_are_same (cluster->view.hosts, view_index (cluster, hosts.at[0].key),
+                    view_index (cluster, hosts.at[1].key));
+}
+
+static bool
 add_entry (struct cluster *cluster, void *argument)
 {
   struct work *work = argument;
@@ -413,6 +424,8 @@ add_entry (struct cluster *cluster, void *argument)
     .has_number = true,
     .serial = FIRST_SERIAL,
     .is_filling = true,
+    .stays_in_room = work->request->hosts != NULL &&
+      are_in_one_room (cluster, hosts),
   };
 
   counts_set (&entry.hosts, &hosts);
@@ -500,6 +513,11 @@ create_in_cluster (struct cluster *cluster, struct work *work)
     fclose (lock);
   if (!is_added)
     return EXIT_REFUSED;
+  const struct cluster_entry *entry = cluster_entry (cluster, work->key);
+
+  if (entry->stays_in_room)
+    host_rooms_warn (cluster, request->name,
+                     view_index (cluster, entry->hosts.at[0].key));
   if (start_volume (cluster, work)) {
     show_creation (request->name, cluster,
                    cluster_entry (cluster, work->key)->hosts);

@@ -7,6 +7,7 @@
  */
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/cluster/host-change.h"
+#include "duetctl/cluster/host-rooms.h"
 #include "duetctl/commands.h"
 #include "duetctl/setup/setup.h"
 #include "duetctl/apply/apply.h"
@@ -40,6 +41,9 @@ add_destination (struct setup *setup, const char *destination)
     sscanf (output, "%255s %16" SCNx64, name, &id);
   const struct record_host *known = record_find_name (name);
 
+  if (name[0] != '\0')
+    lists_set (&setup->apply.rooms, name,
+               setup->apply.line->options[OPTION_ROOM]);
   if (volume_find_node (setup->pair, name) != NULL)
     return record_stored ()->id == 0 ||
       id == (known != NULL ? known->id : record_own_id ()) ||
@@ -121,6 +125,25 @@ list_recorded (struct addition *addition)
       names->items[names->count++] = host->name;
 }
 
+static bool
+check_room (const struct addition *addition)
+{
+  const struct setup *setup = &addition->setup;
+  const char *room = setup->apply.line->options[OPTION_ROOM];
+  AUTO (strings, names) = {};
+
+  if (room == NULL)
+    return true;
+  if (setup->destinations.count == 0)
+    return fail_with (false,
+                      "--room needs a new host.  For the others, run: duetctl "
+                      "host set NAME --room=%s",
+                      room);
+  vector_foreach (one, setup->apply.rooms)
+    lists_add_text (&names, "%s", one->key);
+  return host_rooms_check (&addition->record, names, room);
+}
+
 static int
 load (struct change *change)
 {
@@ -141,6 +164,8 @@ load (struct change *change)
   vector_foreach (destination, setup->destinations)
     if (!add_destination (setup, *destination))
       return EXIT_REFUSED;
+  if (!check_room (addition))
+    return EXIT_REFUSED;
   setup->host_count = change->facts.count;
   change->request.joining = setup->host_count - setup->members;
   if (setup->host_count < (conf_is_cluster (setup->pair) ? 2 : 3))
@@ -249,6 +274,11 @@ show_plan (const struct addition *addition)
         "  on %s, %s",
         host->name, host->addresses, host->name, space);
   }
+  vector_foreach (one, setup->apply.rooms)
+    if (strcmp (one->value, WORLD_WITNESS_ROOM) == 0)
+      printf ("  make %s a witness, which gets no copies\n", one->key);
+    else if (one->value[0] != '\0')
+      printf ("  put %s into the room %s\n", one->key, one->value);
   for (size_t i = 0; i < setup->change.plan.retiring; i++)
     printf (
       "  cancel the interrupted addition of %s; it loses its login here\n",

@@ -12,6 +12,7 @@
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/task.h"
 #include "duetctl/cluster/host-change.h"
+#include "duetctl/cluster/host-rooms.h"
 #include "duetctl/cluster/members.h"
 #include "duetctl/cluster/queue.h"
 
@@ -90,8 +91,10 @@ run_once (bool *has_new_files)
     etcd_check_members (&cluster, true, &findings);
   }
   /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
-  if (!task_is_locked (PAIR_NAME))
+  if (!task_is_locked (PAIR_NAME)) {
     replace_queue_rebuilds (&cluster, &findings);
+    host_rooms_queue_separation (&cluster);
+  }
   queue_run_watch (&cluster);
   if (!cluster.record.exists)
     return EXIT_UNREACHABLE;
@@ -159,18 +162,20 @@ run_host (const struct command_line *line)
 
   if (!commands_needs_text (line, true, AS (view_hosts, &list)))
     return EXIT_OK;
-  AUTO (table, table) = table_new ("HOST,STATE,COPIES,ETCD,RELEASE");
+  AUTO (table, table) = table_new (
+    files_text ("HOST,%s,STATE,COPIES,ETCD,RELEASE",
+                cluster.record.rooms.count > 0 ? "ROOM" : ""));
 
   vector_foreach (host, list)
     table_add_row (
       &table,
-      WORDS (host->name, host->state,
+      WORDS (host->name, world_has_room (host) ? host->room : "", host->state,
              host->has_copies ? files_text ("%" PRIu64, host->copies) : "?",
              !host->knows_member ? "?"
                : host->is_member ? "member"
                                  : "-",
              format_or_dash (host->version)));
-  table_print (stdout, table, "llrll", 0);
+  table_print (stdout, table, "lllrll", 0);
   maintenance_print (&cluster.record.maintenance);
   return is_open ? EXIT_OK : EXIT_UNREACHABLE;
 }

@@ -439,7 +439,7 @@ show_moves (struct removal *removal)
     if (place_ask_gate (view, stuck, i) == GATE_OTHER_IN_MAINTENANCE)
       return view_check_move (&cluster, stuck, i);
     complain_about (cluster_entry (&cluster, stuck->key)->name);
-    if (view_choose (&cluster, stuck, NO_HOST) != NO_HOST)
+    if (view_choose (&cluster, stuck, i, NO_HOST) != NO_HOST)
       complain_advise (
         ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
         "no host but %s is known to have a current copy.  If a resync "

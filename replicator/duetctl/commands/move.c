@@ -3,6 +3,7 @@
  * move.c: "duetctl move" checks a move, adds it as a job, and shows that job.
  * With --scheduled, it is the unit that runs a move of any job.
  */
+#include "duetctl/cluster/host-rooms.h"
 #include "duetctl/cluster/move.h"
 #include "duetctl/commands.h"
 
@@ -30,14 +31,21 @@ find_earlier (const struct cluster *cluster, const char *key, uint64_t *id)
   return NULL;
 }
 
-/* By default, the copy that is outdated or does not serve leaves. */
+/* By default, the copy leaves that is outdated, or else the one in the room of
+ * the host TO, or else the one that does not serve.
+ */
 static int
-choose_source (const struct cluster *cluster, const struct place_volume *volume)
+choose_source (const struct cluster *cluster, const struct place_volume *volume,
+               int to)
 {
   const struct reported_copy *second = view_copy (
     cluster, volume->key, view_host (cluster, volume->hosts[1]));
+  int from = volume->hosts[!reported_state (second).is_in_charge];
 
-  return volume->hosts[!reported_state (second).is_in_charge];
+  return volume->has_two_members &&
+      rooms_joins (&cluster->view, volume, from, to)
+    ? place_peer (volume, from)
+    : from;
 }
 
 /* Sets MOVE.  A repeated command gets the hosts of its job, which continues. */
@@ -58,9 +66,12 @@ plan_move (struct cluster *cluster, const struct command_line *line,
   if (from == NO_HOST && to == NO_HOST)
     to = view_index (cluster, cluster->me);
   if (earlier == NULL) {
-    from = from != NO_HOST ? from : choose_source (cluster, volume);
+    from = from != NO_HOST ? from : choose_source (cluster, volume, to);
     if (!move_check_hosts (cluster, volume, from, &to))
       return false;
+    if (volume->has_two_members &&
+        rooms_joins (&cluster->view, volume, from, to))
+      host_rooms_warn (cluster, line->words[0], to);
   }
   else if ((from != NO_HOST && from != view_index (cluster, earlier->from)) ||
            (to != NO_HOST && to != view_index (cluster, earlier->to)))

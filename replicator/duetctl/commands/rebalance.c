@@ -4,6 +4,7 @@
  */
 #include "duetctl/cluster/queue.h"
 #include "duetctl/commands.h"
+#include "duetctl/decide/rooms.h"
 #include "duetctl/history/history.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/output/table.h"
@@ -78,6 +79,7 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
     [REBALANCE_TOGETHER] = "keeps the disks of its guest together",
     [REBALANCE_ROOM] = "makes room for the disk of a guest",
     [REBALANCE_FILL] = "evens out the pools",
+    [REBALANCE_APART] = "both copies are in one room",
   };
   AUTO (table, rows) = table_new ("VOLUME,FROM,TO,SIZE,REASON");
   uint64_t bytes = 0;
@@ -143,6 +145,21 @@ why_it_stays (const struct place_view *view, const struct place_volume *volume)
   return NULL;
 }
 
+static const char *
+why_it_is_remote (const struct cluster *cluster,
+                  const struct place_volume *volume, int host)
+{
+  const struct place_view *view = &cluster->view;
+
+  if (place_check (view, volume, host) != PLACE_OK)
+    return view_explain_refusal (cluster, volume, host);
+  for (int i = 0; i < CONF_NODES; i++)
+    if (volume->is_wanted[volume->hosts[i]] &&
+        rooms_are_same (view->hosts, volume->hosts[i], host))
+      return "is in the room of another client's copy";
+  return "needs its room for rebuilds";
+}
+
 /* Names the aims that the plan misses.  Returns the number of selected copies
  * that stay.
  */
@@ -169,9 +186,13 @@ show_remains (const struct cluster *cluster, const struct selection *selection)
       printf ("%s is used on %s, but gets no copy there: %s %s.\n",
               name_of (cluster, volume), view_name (cluster, host),
               view_name (cluster, host),
-              place_check (view, volume, host) != PLACE_OK
-                ? view_explain_refusal (cluster, volume, host)
-                : "needs its room for rebuilds");
+              why_it_is_remote (cluster, volume, host));
+    if (rooms_has_both (view, volume))
+      printf ("%s will have both copies in the room %s%s.\n",
+              name_of (cluster, volume), view->hosts[volume->hosts[0]].room,
+              empties || why != NULL
+                ? ""
+                : ", because no host in another room can take one");
   }
   for (int i = 0; i < view->host_count; i++)
     if ((shortages >> i & 1) != 0)
@@ -186,14 +207,8 @@ list_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
 {
   struct queued_moves moves = {};
 
-  for (size_t i = 0; i < plan->count; i++) {
-    const struct rebalance_move *move = &plan->moves[i];
-    struct queued_move queued = queue_edit_new_move (cluster, move->volume,
-                                                     move->from, move->to);
-
-    queued.reason = lists_copy_text (cluster_record_reason_word (move->reason));
-    vector_add (&moves, queued);
-  }
+  for (size_t i = 0; i < plan->count; i++)
+    vector_add (&moves, queue_edit_planned_move (cluster, &plan->moves[i]));
   return moves;
 }
 

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#include "rooms.h"
+
 void *
 draft_allocate (size_t count, size_t size)
 {
@@ -64,6 +66,9 @@ draft_try (struct draft *draft, struct rebalance_move move)
       place_check_host (draft->view, move.volume, move.to) != PLACE_OK ||
       ledger_lack (ledger, move.volume, move.to) > 0)
     return false;
+  if (move.reason != REBALANCE_EMPTY &&
+      rooms_joins (draft->view, move.volume, move.from, move.to))
+    return false;
   draft_add (draft, move);
   return true;
 }
@@ -109,6 +114,8 @@ merge (struct draft *draft, struct rebalance_plan *plan, size_t first,
   both.from = a.to == b.from ? a.from : b.from;
   if (a.reason == REBALANCE_REBUILD || b.reason == REBALANCE_REBUILD)
     both.reason = REBALANCE_REBUILD;
+  if (a.reason == REBALANCE_APART || b.reason == REBALANCE_APART)
+    both.reason = REBALANCE_APART;
   none.to = none.from;
   for (int is_late = 0; is_late < 2; is_late++) {
     plan->moves[first] = is_late ? none : both;

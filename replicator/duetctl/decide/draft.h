@@ -26,7 +26,9 @@ void *draft_allocate (size_t count, size_t size)
 struct draft *draft_open (struct place_view *view);
 /* Adds MOVE, whether it fits or not. */
 void draft_add (struct draft *draft, struct rebalance_move move);
-/* Adds MOVE if it fits. */
+/* Adds MOVE if it fits.  Only to empty a host, it may bring both copies into
+ * one room.
+ */
 bool draft_try (struct draft *draft, struct rebalance_move move);
 /* Keeps only the first COUNT steps. */
 void draft_undo (struct draft *draft, size_t count);

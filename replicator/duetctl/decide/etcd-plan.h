@@ -47,8 +47,9 @@ struct etcd_step {
   int host;   /* gets a member in this step or the next one; else NO_HOST */
 };
 
-/* Returns the next step towards three voters that answer.  A lost voter is
- * removed first, because a fourth voter would raise the quorum.
+/* Returns the next step towards three voters that answer, in different rooms.
+ * A lost voter is removed first, because a fourth voter would raise the quorum.
+ * A working one is removed last, so that etcd survives a failure meanwhile.
  */
 struct etcd_step etcd_plan_members (const struct etcd_view *view);
 

@@ -107,7 +107,7 @@ ledger_open (struct ledger *ledger, const struct place_view *view,
       .free_bytes = (int64_t) own->free_bytes,
       .total_bytes = (int64_t) own->total_bytes,
       .takes_copies = host->is_up == FACT_YES && !host->is_leaving &&
-        !own->is_read_only && own->total_bytes > 0,
+        !world_is_witness (host) && !own->is_read_only && own->total_bytes > 0,
     };
   }
   for (size_t i = 0; i < view->count; i++)

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "ledger.h"
+#include "rooms.h"
 
 enum place_refusal
 place_check_host (const struct place_view *view,
@@ -14,6 +15,8 @@ place_check_host (const struct place_view *view,
 {
   if (place_has_copy (volume, host))
     return PLACE_HAS_COPY;
+  if (world_is_witness (&view->hosts[host]))
+    return PLACE_WITNESS;
   if (view->hosts[host].is_up != FACT_YES)
     return PLACE_AWAY;
   if (view->hosts[host].is_leaving)
@@ -90,7 +93,7 @@ count_safe_hosts (const struct place_view *view, const struct ledger *ledger,
 /* Among the hosts with the highest rank, ledger_weigh decides. */
 static unsigned
 rank_of (const struct place_view *view, const struct ledger *ledger,
-         const struct place_volume *volume, int host)
+         const struct place_volume *volume, int keeper, int host)
 {
   enum {
     NEAR = 1,
@@ -98,16 +101,18 @@ rank_of (const struct place_view *view, const struct ledger *ledger,
     SAFE_HOST = 4, /* for each one */
     CAN_GROW = 2 * HOSTS_MAX * SAFE_HOST,
     ALL_CAN_GROW = 2 * CAN_GROW,
-    STAYS = 2 * ALL_CAN_GROW,
+    APART = 2 * ALL_CAN_GROW,
+    STAYS = 2 * APART,
     KEEPS_SPARES = 2 * STAYS,
   };
   const struct ledger_sums *own = &ledger->hosts[host];
   uint64_t room = (uint64_t) ledger_room (ledger, host);
   uint64_t bytes = place_size (volume) + volume->incoming_bytes;
   unsigned rank = view->pools[host][volume->pool].is_draining ? 0 : STAYS;
+  unsigned apart = rooms_are_same (view->hosts, keeper, host) ? 0 : APART;
 
   if (ledger_lack (ledger, volume, host) > 0)
-    return rank;
+    return rank + apart;
   rank += KEEPS_SPARES;
   if (room >= volume->full_bytes) {
     rank += CAN_GROW;
@@ -119,14 +124,15 @@ rank_of (const struct place_view *view, const struct ledger *ledger,
   if (room - volume->incoming_bytes <=
       (uint64_t) own->total_bytes / 100 * PLACE_RESERVE_PERCENT)
     return rank;
-  return rank +
+  return rank + apart +
     SAFE_HOST * count_safe_hosts (view, ledger, volume, host, bytes) +
     (volume->is_wanted[host] ? WANTED : 0) +
     (has_sibling (view, volume, host) ? NEAR : 0);
 }
 
 int
-place_choose (const struct place_view *view, const struct place_volume *volume)
+place_choose (const struct place_view *view, const struct place_volume *volume,
+              int from)
 {
   struct ledger ledger;
   double best_weight = 0;
@@ -138,7 +144,8 @@ place_choose (const struct place_view *view, const struct place_volume *volume)
     if (check (view, &ledger, volume, i) != PLACE_OK)
       continue;
     double weight = ledger_weigh (&ledger, i);
-    unsigned rank = rank_of (view, &ledger, volume, i);
+    unsigned rank = rank_of (view, &ledger, volume, place_peer (volume, from),
+                             i);
 
     if (best == NO_HOST ||
         (rank != best_rank ? rank > best_rank : weight > best_weight)) {
@@ -164,8 +171,8 @@ pack_volumes (struct place_view *view, size_t first)
         next = &view->volumes[i];
     if (next == NULL)
       return NULL;
-    next->hosts[0] = place_choose (view, next);
-    next->hosts[1] = place_choose (view, next);
+    next->hosts[0] = place_choose (view, next, NO_HOST);
+    next->hosts[1] = place_choose (view, next, NO_HOST);
     if (next->hosts[1] == NO_HOST)
       return next;
   }
@@ -219,7 +226,7 @@ place_empty (struct place_view *view, int host)
 {
   view_foreach (one, view)
     if (place_has_copy (one, host)) {
-      one->target = place_choose (view, one);
+      one->target = place_choose (view, one, host);
       if (one->target == NO_HOST ||
           place_ask_gate (view, one, host) != GATE_OPEN)
         return one;

@@ -45,6 +45,10 @@ struct place_volume {
   bool is_queued_for[HOSTS_MAX]; /* a move to that host waits in the queue */
   bool is_blocked[HOSTS_MAX];    /* other data has its name there */
   bool is_in_use, is_in_sync, is_paused;
+  /* A command has put both copies into one room, or has cancelled their
+   * separation.  Only another command moves them apart.
+   */
+  bool stays_in_room;
   bool has_direct_client; /* one without a proxy, which a move disconnects */
   bool has_two_members;   /* like is_in_sync, but a copy may lack snapshots */
   int source;             /* has the only current copy, or is NO_HOST */
@@ -63,6 +67,7 @@ struct place_view {
 enum place_refusal {
   PLACE_OK,
   PLACE_HAS_COPY,
+  PLACE_WITNESS,
   PLACE_AWAY,
   PLACE_LEAVING,
   PLACE_MAINTENANCE,
@@ -118,10 +123,11 @@ enum place_refusal place_check_host (const struct place_view *view,
 bool place_needs_eviction (const struct place_view *view,
                            const struct place_volume *volume, int host);
 /* Returns the best of these hosts, or NO_HOST.  Each new copy is placed here,
- * unless the user or the aim of a plan names its host.
+ * unless the user or the aim of a plan names its host.  It replaces the copy on
+ * FROM, which is NO_HOST if the volume has fewer than two.
  */
 int place_choose (const struct place_view *view,
-                  const struct place_volume *volume);
+                  const struct place_volume *volume, int from);
 /* Gives two hosts to each volume of VIEW from the index FIRST on.  Returns
  * NULL, or a volume that does not fit.
  */

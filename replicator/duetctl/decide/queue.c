@@ -5,7 +5,10 @@
  */
 #include "queue.h"
 
+#include <sys/param.h>
+
 #include "ledger.h"
+#include "rooms.h"
 
 /* The moves that run, or are about to. */
 struct load {
@@ -106,7 +109,7 @@ awaits_copy (const struct place_view *view, const struct queue *queue,
     if (move->volume == volume && move->is_cancelled)
       return false;
   return (queue->rebuild_after_ms != 0 || volume->hosts[1] == NO_HOST) &&
-    place_choose (view, volume) != NO_HOST;
+    place_choose (view, volume, place_peer (volume, volume->source)) != NO_HOST;
 }
 
 /* Does MOVE free room that an outdated copy needs to catch up? */
@@ -167,7 +170,7 @@ is_volume_taken (const struct place_view *view, const struct queue *queue,
 {
   earlier_foreach (other, queue, move)
     if (other->volume == move->volume &&
-        (other->verdict == QUEUE_READY || move->kind == QUEUE_FOR_REBALANCE))
+        (other->verdict == QUEUE_READY || queue_is_planned (move->kind)))
       return true;
   /* The host of an outdated copy may hang in its move, and still report. */
   bool overrules = move->gives_up && !move->volume->has_two_members;
@@ -196,13 +199,22 @@ judge_arrival (const struct place_view *view, const struct queue_move *move)
   return QUEUE_NOT_IN_SYNC;
 }
 
+/* The timer queues the separation anew if another host can take the copy. */
+static bool
+still_separates (const struct place_view *view, const struct queue_move *move)
+{
+  return rooms_must_separate (view, move->volume) &&
+    !rooms_are_same (view->hosts, move->from, move->to) &&
+    place_check_host (view, move->volume, move->to) == PLACE_OK;
+}
+
 /* The job may be old.  Returns QUEUE_READY if MOVE still has its purpose. */
 static enum queue_verdict
 judge_purpose (const struct place_view *view, const struct queue *queue,
                const struct queue_move *move)
 {
   const struct place_volume *volume = move->volume;
-  bool is_planned = move->kind == QUEUE_FOR_REBALANCE;
+  bool is_planned = queue_is_planned (move->kind);
   bool must_leave = move->reason == REBALANCE_EMPTY;
 
   if (volume == NULL)
@@ -220,7 +232,13 @@ judge_purpose (const struct place_view *view, const struct queue *queue,
                                         : QUEUE_OBSOLETE;
   if (!move->chooses && (has_arrived || move->to == NO_HOST))
     return must_leave ? QUEUE_NO_PLACE : QUEUE_OBSOLETE;
+  if (move->kind == QUEUE_FOR_SEPARATION)
+    return still_separates (view, move) ? QUEUE_READY : QUEUE_OBSOLETE;
+  if (is_planned && !must_leave &&
+      rooms_joins (view, volume, move->from, move->to))
+    return QUEUE_OBSOLETE;
   if (is_planned && !must_leave && move->reason != REBALANCE_REBUILD &&
+      move->reason != REBALANCE_APART &&
       rebalance_takes_local_copy (volume, move->from, move->to))
     return QUEUE_HAS_GUEST;
   return move->attempts >= QUEUE_ATTEMPTS ? QUEUE_FAILED : QUEUE_READY;
@@ -297,7 +315,7 @@ judge_rebuild (const struct place_view *view, const struct queue *queue,
     return QUEUE_OBSOLETE;
   if (move->is_cancelled)
     return QUEUE_CANCELLED;
-  int target = place_choose (view, volume);
+  int target = place_choose (view, volume, move->from);
 
   if (target == NO_HOST)
     return QUEUE_OBSOLETE;
@@ -371,6 +389,20 @@ judge_planned (const struct place_view *view, const struct queue *queue,
                                        : QUEUE_TURN;
 }
 
+/* If a host has died, its report expires during the first pause.  The move then
+ * waits for that host, and keeps its other attempts.  A separation is never
+ * given up, so its pauses grow to 17 hours.
+ */
+uint64_t
+queue_retry_s (enum queue_kind kind, uint64_t attempts)
+{
+  enum { FIRST_S = 60, DOUBLINGS = 10 };
+
+  if (kind != QUEUE_FOR_SEPARATION || attempts == 0)
+    return FIRST_S;
+  return (uint64_t) FIRST_S << MIN (attempts - 1, (uint64_t) DOUBLINGS);
+}
+
 /* ---------------------------------------------------------------- all moves */
 
 static enum queue_verdict
@@ -384,9 +416,8 @@ judge_move (const struct place_view *view, const struct queue *queue,
   move->runner = place_runner (move->volume, move->from);
   if (move->kind == QUEUE_FOR_REBUILD)
     return judge_rebuild (view, queue, move, load);
-  return move->kind == QUEUE_FOR_REBALANCE
-    ? judge_planned (view, queue, move, load)
-    : judge_command (view, queue, move);
+  return queue_is_planned (move->kind) ? judge_planned (view, queue, move, load)
+                                       : judge_command (view, queue, move);
 }
 
 void

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * queue.h: decides which moves of the cluster's jobs begin, wait or end, and
- * which host runs them.  The function is pure; tests/unit/check-queue.c has its
- * cases.
+ * which host runs them.  The functions are pure; tests/unit/check-queue.c has
+ * their cases.
  */
 #ifndef DUET_DUETCTL_DECIDE_QUEUE_H
 #define DUET_DUETCTL_DECIDE_QUEUE_H
 
 #include "rebalance.h"
 
-enum { QUEUE_ATTEMPTS = 3 };
+enum { QUEUE_ATTEMPTS = 3 }; /* a separation has no limit */
 
 /* The kinds of jobs.  The moves of an earlier kind go first. */
 enum queue_kind {
@@ -17,8 +17,13 @@ enum queue_kind {
   QUEUE_FOR_REMOVAL,
   QUEUE_FOR_REBUILD,
   QUEUE_FOR_REBALANCE,
+  QUEUE_FOR_SEPARATION, /* of copies in one room; the timers queue it */
   QUEUE_KINDS
 };
+
+/* The moves of these jobs give way to all other work, and harm no client. */
+#define queue_is_planned(kind) \
+  ((kind) == QUEUE_FOR_REBALANCE || (kind) == QUEUE_FOR_SEPARATION)
 
 enum queue_verdict {
   QUEUE_READY,
@@ -86,6 +91,10 @@ struct queue {
   ((move)->gives_up && (move)->verdict != QUEUE_RUNS &&                       \
    !queue_has_ended ((move)->verdict) && (move)->kind != QUEUE_FOR_REBUILD && \
    (move)->volume->has_two_members)
+
+/* Returns the pause after a planned move of KIND has failed its last ATTEMPTS.
+ */
+uint64_t queue_retry_s (enum queue_kind kind, uint64_t attempts);
 
 /* Sets the verdict of each move.  All that are QUEUE_READY may begin together.
  */

@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #include "draft.h"
+#include "rooms.h"
 
 /* These are shares of a pool. */
 #define LEAST_GAP  0.05  /* between both hosts, on average during a move */
@@ -95,7 +96,7 @@ rebalance_find_shortages (const struct place_view *view)
 
 /* ----------------------------------------------------------------- measures */
 
-/* Is 0 if the group meets the aims 2 and 3.  A missing local copy counts more
+/* Is 0 if the group meets the aims 3 and 4.  A missing local copy counts more
  * than any number of hosts.
  */
 static unsigned
@@ -430,6 +431,50 @@ pursue (struct planner *planner, const struct goal *goal)
   return measure (planner, goal) <= 0;
 }
 
+/* -------------------------------------------------------------------- rooms */
+
+/* The copy stays on the host of its guest, or else on the one with most disks
+ * of that guest, or else in the emptier pool.
+ */
+static int
+choose_leaving (const struct planner *planner, const struct group *guest,
+                const struct place_volume *volume)
+{
+  double scores[2];
+
+  for (int i = 0; i < 2; i++) {
+    int host = volume->hosts[i];
+    size_t ties = volume->is_wanted[host] ? 2 * guest->count : 0;
+
+    disk_foreach (disk, guest)
+      ties += place_has_copy (*disk, host);
+    scores[i] = (double) ties -
+      ledger_fill (ledger_of (planner, volume->pool), host);
+  }
+  return volume->hosts[scores[0] >= scores[1]];
+}
+
+static void
+separate (struct planner *planner,
+          bool (*is_due) (const struct place_view *,
+                          const struct place_volume *))
+{
+  const struct place_view *view = planner->view;
+
+  group_foreach (guest, planner)
+    disk_foreach (disk, guest) {
+      if (!is_due (view, *disk) || !rebalance_can_move (view, *disk))
+        continue;
+      int from = choose_leaving (planner, guest, *disk);
+      int to = place_choose (view, *disk, from);
+
+      if (to != NO_HOST && !rooms_are_same (view->hosts, from, to))
+        draft_try (planner->draft,
+                   (struct rebalance_move){ *disk, from, to, REBALANCE_APART });
+    }
+  note_shortages (planner);
+}
+
 /* ----------------------------------------------------------------- rebuilds */
 
 /* No move helps if the other hosts are too small for the data of the pool. */
@@ -540,11 +585,14 @@ gather (struct planner *planner, const struct group *guest,
       if (from == pair[!i] ||
           (disk->is_wanted[from] && disk->hosts[1] != pair[!i]))
         from = disk->hosts[1];
+      /* The copy in the room of the new host has to be the one that leaves. */
+      if (rooms_joins (planner->view, disk, from, to))
+        from = place_peer (disk, from);
       struct rebalance_move move = { disk, from, to,
                                      disk->is_wanted[to] ? REBALANCE_GUEST
                                                          : REBALANCE_TOGETHER };
 
-      if (rebalance_takes_local_copy (disk, from, to))
+      if (from == pair[!i] || rebalance_takes_local_copy (disk, from, to))
         continue;
       if (limits == NULL)
         draft_add (planner->draft, move);
@@ -699,7 +747,15 @@ find_groups (struct planner *planner)
   }
 }
 
-/* The guests are first, because their moves often serve the other aims too. */
+static struct rebalance_plan
+finish_plan (struct planner *planner)
+{
+  free (planner->sorted);
+  free (planner->groups);
+  return draft_finish (planner->draft);
+}
+
+/* The guests are early, because their moves often serve the other aims too. */
 struct rebalance_plan
 rebalance_plan (struct place_view *view)
 {
@@ -711,6 +767,7 @@ rebalance_plan (struct place_view *view)
   make_resyncs_fit (&planner);
   do {
     before = planner.draft->count;
+    separate (&planner, rooms_has_both);
     serve_guests (&planner);
     for (unsigned pool = 0; pool < PLACE_POOLS; pool++)
       for (int host = 0; host < view->host_count; host++)
@@ -719,9 +776,27 @@ rebalance_plan (struct place_view *view)
          pool < PLACE_POOLS && planner.draft->count == before; pool++)
       level_pool (&planner, pool);
   } while (planner.draft->count > before);
-  free (planner.sorted);
-  free (planner.groups);
-  return draft_finish (planner.draft);
+  return finish_plan (&planner);
+}
+
+static bool
+awaits_separation (const struct place_view *view,
+                   const struct place_volume *volume)
+{
+  for (int i = 0; i < view->host_count; i++)
+    if (volume->is_queued_for[i])
+      return false;
+  return rooms_must_separate (view, volume);
+}
+
+struct rebalance_plan
+rebalance_separate (struct place_view *view)
+{
+  struct planner planner = { .draft = draft_open (view), .view = view };
+
+  find_groups (&planner);
+  separate (&planner, awaits_separation);
+  return finish_plan (&planner);
 }
 
 /* The largest volume is first, because the small ones can fill the gaps. */
@@ -739,7 +814,7 @@ rebalance_empty (struct place_view *view, int host, int pool)
     if (place_has_copy (move.volume, host) &&
         view->pools[host][move.volume->pool].is_draining &&
         rebalance_can_move (view, move.volume) &&
-        (move.to = place_choose (view, move.volume)) != NO_HOST)
+        (move.to = place_choose (view, move.volume, host)) != NO_HOST)
       draft_try (draft, move);
   }
   free (sorted);

@@ -21,6 +21,7 @@ enum rebalance_reason {
   REBALANCE_TOGETHER, /* the guest's other disks are there */
   REBALANCE_ROOM,     /* the disk of a guest needs the room */
   REBALANCE_FILL,     /* the new host's pool is emptier */
+  REBALANCE_APART,    /* both copies are in one room */
   REBALANCE_REASONS
 };
 
@@ -49,16 +50,21 @@ int rebalance_find_remote_guest (const struct place_volume *volume);
 /* Does each host take part in a plan? */
 bool rebalance_has_all_hosts (const struct place_view *view);
 
-/* Both functions leave VIEW as it will be after the plan.  The first one has
+/* These functions leave VIEW as it will be after the plan.  The first one has
  * these aims, and gives up none of them for a later one:
  *
- *   1. Each outdated copy has room for its resync, and the copies of each host
+ *   1. The copies of each volume are in different rooms.
+ *   2. Each outdated copy has space for its resync, and the copies of each host
  *      can be rebuilt.
- *   2. Each guest has a copy of its disks on its own host.
- *   3. The disks of a guest share their hosts.
- *   4. The pools are about equally full.
+ *   3. Each guest has a copy of its disks on its own host.
+ *   4. The disks of a guest share their hosts.
+ *   5. The pools are about equally full.
  */
 struct rebalance_plan rebalance_plan (struct place_view *view);
+/* Has only the first aim, for the volumes that need no command for that, and
+ * that have no move in the queue.
+ */
+struct rebalance_plan rebalance_separate (struct place_view *view);
 /* Takes as many copies as possible from POOL, or ALL_POOLS, of HOST. */
 struct rebalance_plan rebalance_empty (struct place_view *view, int host,
                                        int pool);

@@ -76,7 +76,7 @@ choose_hosts (const struct entry_list *entries)
                 "volumes.  Make room, or start or add a host.",
                 entry->copy, SIZE_OF (entry->arrival.needed_bytes),
                 entry->arrival.pool);
-      view_choose (&cluster, volume, NO_HOST);
+      view_choose (&cluster, volume, NO_HOST, NO_HOST);
     }
     else if (left == NULL)
       entry_set_text (entry->arrival.hosts,

@@ -4,6 +4,7 @@
  */
 #include "cluster-record.h"
 
+#include "base/host-names.h"
 #include "health/node-status.h"
 
 #define ALWAYS .always = true
@@ -36,7 +37,7 @@ SCHEMA_VECTOR (cluster_hosts, MAP, cluster_host);
 SCHEMA_STRUCT (cluster_next, OBJECT, FIELD_EXISTS (exists),
                FIELD (owner, "owner", ALWAYS), FIELD (from, "from", ALWAYS),
                FIELD (to, "to", ALWAYS), FIELD (serial, "serial", ALWAYS),
-               FIELD_UNKNOWN (unknown));
+               FIELD (stays_in_room, "stays_in_room"), FIELD_UNKNOWN (unknown));
 #undef SELF
 
 #define SELF cluster_keeper
@@ -60,6 +61,7 @@ SCHEMA_STRUCT (cluster_entry, OBJECT, FIELD_KEY (key), FIELD_EXISTS (exists),
                FIELD (serial, "serial", ALWAYS),
                FIELD_OF (counts, hosts, "hosts", ALWAYS),
                FIELD (is_filling, "filling"), FIELD (filling_bytes, "bytes"),
+               FIELD (stays_in_room, "stays_in_room"),
                FIELD (first_size, "first_size"),
                FIELD (id, "id", KNOWN_IF (has_id)), FIELD (filled, "filled"),
                FIELD (evicts, "evicts"), FIELD_OF (cluster_next, next, "next"),
@@ -126,6 +128,7 @@ SCHEMA_STRUCT (cluster_record, OBJECT, FIELD_EXISTS (exists),
                FIELD (revision, "revision", ALWAYS),
                FIELD_OF (cluster_entries, volumes, "volumes", ALWAYS),
                FIELD_OF (cluster_hosts, hosts, "hosts", ALWAYS),
+               FIELD_OF (pairs, rooms, "rooms"),
                FIELD_OF (cluster_etcd_move, etcd_move, "etcd_move"),
                FIELD_OF (strings, changes, "changes"),
                FIELD (next_number, "next_number"),
@@ -166,6 +169,23 @@ cluster_record_add_host (struct cluster_hosts *hosts, uint64_t id,
               (struct cluster_host){
                 .id = lists_copy_text (id_text (id, (char[ID_TEXT]){})),
                 .name = lists_copy_text (name) });
+}
+
+const struct pair *
+cluster_record_find_room (const struct cluster_record *record, const char *name)
+{
+  vector_foreach (one, record->rooms)
+    if (names_is_host (one->key, name))
+      return one;
+  return NULL;
+}
+
+const char *
+cluster_record_room (const struct cluster_record *record, const char *name)
+{
+  const struct pair *found = cluster_record_find_room (record, name);
+
+  return found != NULL ? found->value : "";
 }
 
 bool
@@ -250,6 +270,7 @@ static const char *const kinds[QUEUE_KINDS] = {
   [QUEUE_FOR_REMOVAL] = "removal",
   [QUEUE_FOR_REBUILD] = "rebuild",
   [QUEUE_FOR_REBALANCE] = "rebalance",
+  [QUEUE_FOR_SEPARATION] = "separation",
 };
 
 const char *
@@ -272,6 +293,7 @@ static const char *const reasons[REBALANCE_REASONS] = {
   [REBALANCE_EMPTY] = "empty", [REBALANCE_REBUILD] = "rebuild",
   [REBALANCE_GUEST] = "guest", [REBALANCE_TOGETHER] = "together",
   [REBALANCE_ROOM] = "room",   [REBALANCE_FILL] = "fill",
+  [REBALANCE_APART] = "apart",
 };
 
 const char *

@@ -47,6 +47,7 @@ struct cluster_next {
   bool exists;
   char owner[ID_TEXT], from[ID_TEXT], to[ID_TEXT];
   uint64_t serial;
+  bool stays_in_room; /* for the entry, afterwards */
   const char *unknown;
 };
 
@@ -84,6 +85,7 @@ struct cluster_entry {
   uint64_t filled; /* the revision at which its newest copy was complete */
   uint64_t first_size, filling_bytes;
   bool is_filling;
+  bool stays_in_room; /* see struct place_volume */
   struct cluster_next next;
   struct cluster_moved moved;
   struct cluster_keepers replaced;
@@ -157,6 +159,7 @@ struct cluster_record {
   bool is_frozen;
   struct strings changes; /* the ids of the last ones, the newest first */
   struct cluster_hosts hosts;
+  struct pairs rooms; /* by name, so that a host has its room when it joins */
   struct cluster_entries volumes;
   struct counts erased; /* by volume: the revision of its deletion */
   struct cluster_etcd_move etcd_move;
@@ -190,6 +193,12 @@ cluster_record_host (const struct cluster_record *record, const char *id);
   (vector_find ((record)->hosts, id, host) != NULL)
 void cluster_record_add_host (struct cluster_hosts *hosts, uint64_t id,
                               const char *name);
+/* For the host NAME.  If it has no room, these return NULL, and "". */
+const struct pair *
+cluster_record_find_room (const struct cluster_record *record,
+                          const char *name);
+const char *cluster_record_room (const struct cluster_record *record,
+                                 const char *name);
 /* Returns false if there is no volume KEY. */
 bool cluster_record_remove_entry (struct cluster_record *record,
                                   const char *key);

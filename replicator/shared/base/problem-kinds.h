@@ -32,6 +32,7 @@
 #define PROBLEM_POOL       "pool failed"
 #define PROBLEM_RETIRED    "retired"
 #define PROBLEM_SCHEDULE   "schedule is late"
+#define PROBLEM_ROOM       "depends on one room"
 #define PROBLEM_STALLED    "requests stall"
 #define PROBLEM_STOPPED    "stopped"
 #define PROBLEM_SUPERSEDED "superseded copy"

@@ -45,6 +45,16 @@ static const struct {
   [ADVICE_KEEP_HOST] = { "keep-host", "To keep $, run", "duetctl host repair" },
   [ADVICE_ADD_HOST] = { "add-host", "To add a host, run",
                         "duetctl host add root@HOST" },
+  [ADVICE_ADD_WITNESS] = { "add-witness",
+                           "To add a small machine elsewhere as the third "
+                           "vote, run",
+                           "duetctl host add --room=witness root@HOST" },
+  [ADVICE_SET_ROOM] = { "set-room", "To name it, run",
+                        "duetctl host set $ --room=ROOM" },
+  [ADVICE_SEPARATE] = { "separate",
+                        "If duetctl jobs shows no separation while all hosts "
+                        "are up, run",
+                        "duetctl rebalance" },
   [ADVICE_REPAIR] = { "repair",
                       "If the problem stays while all hosts are up, run",
                       "duetctl host repair" },

@@ -214,6 +214,16 @@ FINDING (FINDING_FEW_MEMBERS, 0, PROBLEM_ETCD, "cluster",
          "etcd has fewer than three members, so the next failure can stop all "
          "failovers",
          { ADVICE_START_HOSTS, "" }, { ADVICE_REPAIR, "" })
+FINDING (FINDING_ROOM_HAS_COPIES, 3, PROBLEM_ROOM, "room $1",
+         "the loss of this room would stop $2$3, because both copies are there",
+         { ADVICE_SEPARATE, "" })
+FINDING (FINDING_ROOM_HAS_QUORUM, 1, PROBLEM_ROOM, "etcd in room $1",
+         "the loss of this room would stop its volumes, because etcd needs the "
+         "votes there")
+FINDING (FINDING_NO_ROOM, 1, PROBLEM_ROOM, "$1",
+         "other hosts have a room, but this one has none, so it may fail "
+         "together with any of them",
+         { ADVICE_SET_ROOM, "$1" })
 FINDING (FINDING_MEMBER_NOT_REPLACED, 1, PROBLEM_ETCD, "cluster",
          "a lost member of etcd is not replaced, because $1",
          { ADVICE_REPAIR, "" }, { ADVICE_REMOVE_ANY_LOST, "" })

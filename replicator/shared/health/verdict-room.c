@@ -33,7 +33,8 @@ measure (const struct world *world, const char *name)
 
   for (size_t i = 0; i < world->host_count; i++)
     vector_foreach (pool, world->hosts[i].pools) {
-      if (pool->total_bytes == 0 || strcmp (pool->name, name) != 0)
+      if (pool->total_bytes == 0 || strcmp (pool->name, name) != 0 ||
+          world_is_witness (&world->hosts[i]))
         continue;
       room.hosts++;
       room.free_bytes += pool->free_bytes;

@@ -20,15 +20,18 @@ static SCHEMA_STRUCT (view_nodes, TUPLE, FIELD (volume, NULL),
 static SCHEMA_VECTOR (view_node_map, MAP, view_nodes);
 
 #define SELF world_host
-SCHEMA_STRUCT (
-  world_host, OBJECT, FIELD (name, "host", ALWAYS), FIELD (id, "id"),
-  FIELD (state, "state"), FIELD (copies, "copies", KNOWN_IF (has_copies)),
-  FIELD_RAW (maintenance, "maintenance"), FIELD (is_returning, "returning"),
-  FIELD (is_member, "etcd", KNOWN_IF (knows_member)),
-  FIELD (version, "version", .keeps_null = true),
-  FIELD (clock_offset_s, "clock_offset_s", KNOWN_IF (has_clock)),
-  FIELD (stamp, "stamp"), FIELD (seen_ms, "seen_ms", KNOWN_IF (has_age)),
-  FIELD_OF (pool_map, pools, "pools"), FIELD_OF (guest_load, load, "load"));
+SCHEMA_STRUCT (world_host, OBJECT, FIELD (name, "host", ALWAYS),
+               FIELD (id, "id"), FIELD (room, "room"), FIELD (state, "state"),
+               FIELD (copies, "copies", KNOWN_IF (has_copies)),
+               FIELD_RAW (maintenance, "maintenance"),
+               FIELD (is_returning, "returning"),
+               FIELD (is_member, "etcd", KNOWN_IF (knows_member)),
+               FIELD (version, "version", .keeps_null = true),
+               FIELD (clock_offset_s, "clock_offset_s", KNOWN_IF (has_clock)),
+               FIELD (stamp, "stamp"),
+               FIELD (seen_ms, "seen_ms", KNOWN_IF (has_age)),
+               FIELD_OF (pool_map, pools, "pools"),
+               FIELD_OF (guest_load, load, "load"));
 #undef SELF
 SCHEMA_VECTOR (view_hosts, LIST, world_host);
 

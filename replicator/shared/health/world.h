@@ -22,6 +22,7 @@ enum fact { FACT_UNKNOWN, FACT_NO, FACT_YES };
 /* All facts about a host.  Its table is in view.c. */
 struct world_host {
   const char *name, *id;
+  const char *room;        /* NULL or "": it has none */
   const char *state;       /* as reported: up, leaving, away or unknown */
   const char *version;     /* NULL: it has no report */
   const char *maintenance; /* NULL, or the text of duetctl/host/maintenance.h */
@@ -43,6 +44,21 @@ struct world_host {
   bool is_back;          /* it was down less than WORLD_BACK_S ago */
   uint64_t report_age_s; /* of its pools and copies; 0: it was just asked */
 };
+
+/* A host in this room can have a vote in etcd, but gets no copies. */
+#define WORLD_WITNESS_ROOM "witness"
+
+static inline bool
+world_has_room (const struct world_host *host)
+{
+  return host->room != NULL && host->room[0] != '\0';
+}
+
+static inline bool
+world_is_witness (const struct world_host *host)
+{
+  return world_has_room (host) && strcmp (host->room, WORLD_WITNESS_ROOM) == 0;
+}
 
 struct world_copy {
   size_t host; /* an index of the hosts */

@@ -366,6 +366,8 @@ try_hosts ()
   needs_all_hosts set data write-back= --yes
   needs_all_hosts host maintenance beta
   works host maintenance --stop
+  works host set beta --room=east
+  works host set beta --room=
   if [ -n "${LONG:-}" ]; then
     needs_all_hosts host add --yes
     needs_all_hosts host repair --yes
