@@ -17,7 +17,7 @@ affected='
   replicator/duetctl/commands/move.c    cluster/*
   replicator/duetctl/commands/mirror/*  mirror/* */test-cluster-mirror*
   replicator/duetctl/decide/pl*  cluster/*
-  replicator/duetctl/decide/rooms.*     cluster/*
+  replicator/duetctl/decide/room*       cluster/*
   replicator/duetctl/mirror/*    mirror/* */test-cluster-mirror*
   replicator/duetctl/monitor/*   monitoring/* */test-cluster-volumes*
   replicator/duetctl/*/pool*     */test-pool* */test-cluster-pools*

@@ -15,9 +15,14 @@ static struct {
 #define state_of(volume)   states[(volume) -model_volumes.list]
 #define volume_of(key)     rules_volume (strtoull (key, NULL, 16))
 #define is_kind(job, kind) text_is (job, "kind", kind)
-#define is_plan(job)       (is_kind (job, "rebalance") || is_kind (job, "separation"))
 #define is_open(job) \
   (count_of (job, "moves") > 0 || count_of (job, "leaving") > 0)
+
+static bool
+is_plan (const json_t *job)
+{
+  return is_kind (job, "rebalance") || is_kind (job, "separation");
+}
 
 json_t *
 queue_find_job (const json_t *record, uint64_t id)

@@ -28,29 +28,17 @@ enum {
 
 /* ------------------------------------------------------------------ members */
 
-/* Returns the URLs of the member on NODE, or NULL.  The caller frees them. */
-static char *
-urls_of (const struct volume_conf *pair, const struct conf_node *node)
-{
-  CLEANUP_FREE char *urls = instance_get_urls (pair);
-
-  return instance_select_urls (urls, node);
-}
-
 bool
 etcd_hosts_is_member (const struct cluster *cluster, const char *host)
 {
-  const struct conf_node *node = calls_node (cluster, host);
-  CLEANUP_FREE char *urls = node != NULL ? urls_of (cluster->pair, node) : NULL;
-
-  return urls != NULL;
+  return instance_has_member (cluster->pair, cluster_host_name (cluster, host));
 }
 
 /* Is NODE a member that answers? */
 static bool
 is_working (const struct volume_conf *pair, const struct conf_node *node)
 {
-  CLEANUP_FREE char *urls = urls_of (pair, node);
+  CLEANUP_FREE char *urls = instance_urls_of (pair, node);
 
   return cluster_answers_at (urls);
 }
@@ -512,7 +500,7 @@ prepare_successors (const struct apply *apply, const struct cluster *cluster)
     return;
   for (size_t i = 0; i < apply->host_count; i++) {
     const struct conf_node *node = apply->hosts[i].node;
-    CLEANUP_FREE char *urls = urls_of (cluster->pair, node);
+    CLEANUP_FREE char *urls = instance_urls_of (cluster->pair, node);
 
     waiting_set_step ("installing the package of etcd on %s", node->name);
     if (urls == NULL &&

@@ -5,6 +5,7 @@
  */
 #include "host-rooms.h"
 
+#include "duetctl/etcd/instance.h"
 #include "duetctl/run/reach.h"
 #include "queue.h"
 
@@ -109,7 +110,8 @@ judge_votes (const struct cluster *cluster, struct findings *findings)
   unsigned voters = 0;
 
   for (int i = 0; i < view->host_count; i++)
-    voters |= (unsigned) etcd_hosts_is_member (cluster, view_host (cluster, i))
+    voters |= (unsigned) instance_has_member (cluster->pair,
+                                              view_name (cluster, i))
       << i;
   int deciding = rooms_find_deciding (view, voters);
   bool has_free_room = false;
@@ -148,8 +150,8 @@ host_rooms_judge (const struct cluster *cluster, struct findings *findings)
 static bool
 reaches (const struct cluster *cluster, int host)
 {
-  const struct conf_node *node = calls_node (cluster,
-                                             view_host (cluster, host));
+  const struct conf_node *node = volume_find_node (cluster->pair,
+                                                   view_name (cluster, host));
 
   return node != NULL && reach_has_ssh (node);
 }

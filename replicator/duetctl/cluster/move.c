@@ -323,8 +323,8 @@ pause_link (struct move *move)
 
 /* Writes the next serial to VOLUME.conf, and then stops the node.  If the host
  * reboots now, its old node cannot connect to the peer.  Sets *RANGES to what
- * is not sent yet, unless RANGES is NULL.  "duetctl apply" and a change of hosts
- * have to wait from here on, because they would start the node again.
+ * is not sent yet, unless RANGES is NULL.  "duetctl apply" and a change of
+ * hosts have to wait from here on, because they would start the node again.
  */
 static bool
 stop_node (struct move *move, struct byte_ranges *ranges)

@@ -310,6 +310,23 @@ instance_select_urls (const char *urls, const struct conf_node *node)
 }
 
 char *
+instance_urls_of (const struct volume_conf *pair, const struct conf_node *node)
+{
+  CLEANUP_FREE char *urls = instance_get_urls (pair);
+
+  return instance_select_urls (urls, node);
+}
+
+bool
+instance_has_member (const struct volume_conf *pair, const char *name)
+{
+  const struct conf_node *node = volume_find_node (pair, name);
+  CLEANUP_FREE char *urls = node != NULL ? instance_urls_of (pair, node) : NULL;
+
+  return urls != NULL;
+}
+
+char *
 instance_format_urls (const struct conf_node *node, unsigned port)
 {
   CLEANUP_FREE char *text = NULL;

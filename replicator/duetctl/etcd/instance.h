@@ -76,6 +76,11 @@ char *instance_get_urls (const struct volume_conf *pair);
 bool instance_store_urls (const struct volume_conf *pair, const char *urls);
 /* Returns those of URLS that lead to NODE, or NULL.  URLS may be NULL. */
 char *instance_select_urls (const char *urls, const struct conf_node *node);
+/* The same for the URLs of the instance of PAIR. */
+char *instance_urls_of (const struct volume_conf *pair,
+                        const struct conf_node *node);
+/* Has that instance a member on the host NAME? */
+bool instance_has_member (const struct volume_conf *pair, const char *name);
 /* Returns the URLs of a member on NODE. */
 char *instance_format_urls (const struct conf_node *node, unsigned port);
 /* Ignores the order. */
