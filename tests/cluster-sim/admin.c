@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "duetctl/cluster/shutdown.h"
 #include "duetctl/pair/pair.h"
+#include "pool-moves.h"
 #include "queue.h"
 #include "rooms.h"
 
@@ -74,6 +75,14 @@ move_volume (void)
                                  : "";
 
   command (any_running_host (), "move %s %s %s", name, from, to);
+}
+
+static void
+move_volume_to_pool (void)
+{
+  const char *name = any_used_name (), *pool = pools_name ((int) pick (POOLS));
+
+  command (any_running_host (), "move %s --pool=%s", name, pool);
 }
 
 static void
@@ -426,6 +435,7 @@ static const struct action {
   { admin_edit_without_apply, 2, true },
   { break_disk, 8, true },
   { replace_disk, 3, false },
+  { move_volume_to_pool, 10, false },
 };
 
 enum { ACTIONS = sizeof actions / sizeof actions[0] };

@@ -5,6 +5,7 @@
  * and it must succeed.  The seed chooses the kind.
  */
 #include "admin.h"
+#include "pool-moves.h"
 #include "queue.h"
 #include "rooms.h"
 
@@ -321,6 +322,14 @@ move_twice (struct node *node)
   return from_refusal (command (other, "move %s --from=%s", name, other->name));
 }
 
+static json_t *
+cancel_move_to_pool (struct node *node)
+{
+  struct host *host = node->host;
+
+  return pool_moves_stop_halfway (node) ? from_health (host) : NULL;
+}
+
 /* The second kind is advised when the command has asked for the new disk. */
 static json_t *
 break_disk (struct node *node)
@@ -361,6 +370,7 @@ static json_t *(*const situations[ADVICE_COUNT]) (struct node *) = {
   [ADVICE_APPLY] = change_address,
   [ADVICE_EDIT_ADDRESSES] = change_address,
   [ADVICE_DELETE_VOLUME] = lose_etcd_during_creation,
+  [ADVICE_MOVE_TO_POOL] = cancel_move_to_pool,
   [ADVICE_CANCEL_JOB] = move_twice,
   [ADVICE_VERIFY] = cancel_comparison,
   [ADVICE_DELETE_FILES] = keep_superseded_copy,

@@ -5,6 +5,7 @@
  * random faults: that a command succeeds, or that none is needed.
  */
 #include "admin.h"
+#include "pool-moves.h"
 #include "queue.h"
 #include "rooms.h"
 
@@ -947,6 +948,9 @@ static const struct {
   DRILL (pause_after_queued_rebuild),
   DRILL (remove_two_hosts),
   DRILL (cancel_rebuild),
+  DRILL (move_to_pool),
+  DRILL (lose_host_between_pools),
+  DRILL (return_in_other_pool),
   DRILL (lose_room),
   DRILL (lose_witness),
   DRILL (empty_room),

@@ -3,6 +3,7 @@
  * health.c: the state that a cluster must reach once all faults have ended.
  */
 #include "health/pool-state.h"
+#include "pool-moves.h"
 #include "queue.h"
 
 static bool
@@ -84,6 +85,14 @@ check_configuration (struct host *host, const struct model_volume *volume)
   if (conf == NULL || conf->key != volume->key ||
       conf->serial != number_at (entry, "serial"))
     return format_text ("%s has not followed %s", host->name, volume->name);
+  const struct node *node = node_find (host, volume->name);
+  const char *pool = has_copy ? pool_moves_pool_on (entry, host->id)
+                              : text_at (entry, "pool");
+
+  if (!is_word (pools_of_volume (conf), pool) ||
+      (node != NULL && !is_word (pools_name (pools_index (node->file)), pool)))
+    return format_text ("%s has %s in the wrong pool", host->name,
+                        volume->name);
   if (systemctl_is_enabled (host, NODE_UNIT (volume->name)) != has_copy ||
       !systemctl_is_enabled (host, SOCKET_UNIT (volume->name)))
     return format_text ("%s has wrong units for %s", host->name, volume->name);

@@ -10,6 +10,7 @@
 #include "admin.h"
 #include "duetctl/commands.h"
 #include "duetctl/commands/audit.h"
+#include "pool-moves.h"
 #include "queue.h"
 #include "rooms.h"
 
@@ -128,6 +129,13 @@ replace_pool (const char *words)
   return command (own_host (), "pool replace %s %s", pool, words);
 }
 
+static struct process *
+move_to_other_pool (const char *words)
+{
+  return command (any_running_host (), "%s%s", words,
+                  pool_moves_other (subject.volume));
+}
+
 /* In WORDS, @ stands for the volume. */
 static const struct {
   const char *command; /* its name in the table of commands */
@@ -152,6 +160,7 @@ static const struct {
   { "host remove", remove_lost_host, "--force --yes" },
   { "host maintenance", run_for_host, "host maintenance --timeout=60" },
   { "move", run_for_host, "move @ --from=" },
+  { "move", move_to_other_pool, "move @ --pool=" },
   { "move", await_rebuild, "" },
   { "rebalance", run_for_host, "rebalance --yes --timeout=60 --from=" },
   { "rebalance pause", run_anywhere, "rebalance pause" },

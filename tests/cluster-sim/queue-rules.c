@@ -6,6 +6,7 @@
 
 #include "duetctl/cluster/queue.h"
 #include "duetctl/host/maintenance.h"
+#include "pool-moves.h"
 
 static struct {
   bool is_planned; /* a rebalance has queued it */
@@ -109,12 +110,14 @@ check_done (const json_t *old, const json_t *new)
     number_at (new, "skipped") + 1 == number_at (old, "skipped");
 
   list_foreach (move, moves_of (old)) {
-    const json_t *hosts = entry_hosts (
-      entry_of (volume_of (text_at (move, "key"))));
+    const json_t *entry = entry_of (volume_of (text_at (move, "key")));
+    const json_t *hosts = entry_hosts (entry);
+    const char *from = text_at (move, "from");
 
     arrived += json_object_size (hosts) == 2 &&
       (text_is (move, "to", "") || has_key (hosts, text_at (move, "to"))) &&
-      !has_key (hosts, text_at (move, "from"));
+      (!has_key (hosts, from) ||
+       text_is (move, "pool", pool_moves_pool_on (entry, from)));
   }
   require (number_at (new, "done") <= number_at (old, "done") + arrived,
            "queue: a move counts as done without its copy");

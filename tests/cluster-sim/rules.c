@@ -501,13 +501,18 @@ check_volume_status (const struct job *job, int status)
   bool is_partial = strcmp (job->verb, "move") == 0 &&
     !has_said (job, "nothing was changed");
 
+  /* The volume may be there already.  The rule "pool" checks that. */
+  bool names_pool = is_word (job->verb, "move") &&
+    strstr (job->line, "--pool=") != NULL;
   const json_t *recorded = queue_find_job (world.record, job->recorded_job);
 
-  require (status != EXIT_OK || recorded == NULL ||
-             number_at (recorded, "done") == 1,
-           "status: move %s succeeds before its job is done", job->name);
+  require (
+    status != EXIT_OK || recorded == NULL ||
+      (number_at (recorded, "done") > 0 &&
+       count_of (recorded, "moves") + count_of (recorded, "failed") == 0),
+    "status: move %s succeeds before its job is done", job->name);
   if (status == EXIT_OK)
-    require (has_had_effect (job) || job->recorded_job != 0,
+    require (has_had_effect (job) || job->recorded_job != 0 || names_pool,
              "status: %s %s succeeds without an effect", job->verb, job->name);
   else
     require (!has_had_effect (job) || is_deleted || is_unknown || is_partial,

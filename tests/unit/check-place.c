@@ -217,6 +217,63 @@ START_TEST (only_the_user_gives_up_a_copy)
 }
 END_TEST
 
+/* Both copies are in another pool than the pool 0. */
+static struct place_volume
+make_leaving_volume (void)
+{
+  return (struct place_volume){ .hosts = { 0, 1 },
+                                .target = NO_HOST,
+                                .source = NO_HOST,
+                                .bytes = { 300, 300 },
+                                .is_in_other_pool = { true, true },
+                                .changes_pool = true,
+                                .is_in_sync = true,
+                                .has_two_members = true };
+}
+
+START_TEST (a_copy_changes_its_pool_on_its_host_if_it_fits)
+{
+  struct place_volume volume = make_leaving_volume ();
+  struct place_view view = make_view (3, 900, &volume, 1);
+
+  view.pools[0][0].free_bytes = 401;
+  ck_assert_int_eq (place_choose_move (&view, &volume, 0), 0);
+  ck_assert_int_eq (place_check_move (&view, &volume, 0, 1), PLACE_HAS_COPY);
+  view.pools[0][0].free_bytes = 400;
+  ck_assert_int_eq (place_check_move (&view, &volume, 0, 0), PLACE_FULL);
+  ck_assert_int_eq (place_choose_move (&view, &volume, 0), 2);
+  view.pools[2][0].total_bytes = 0;
+  ck_assert_int_eq (place_choose_move (&view, &volume, 0), NO_HOST);
+}
+END_TEST
+
+START_TEST (no_other_move_stays_on_its_host)
+{
+  struct place_volume volume = make_leaving_volume ();
+  struct place_view view = make_view (3, 900, &volume, 1);
+  bool *const facts[] = { &volume.changes_pool, &volume.has_two_members,
+                          &volume.is_in_other_pool[0], &volume.is_blocked[0],
+                          &view.hosts[0].is_leaving };
+
+  *facts[_i] = !*facts[_i];
+  ck_assert_int_eq (place_choose_move (&view, &volume, 0), 2);
+}
+END_TEST
+
+START_TEST (a_move_to_a_pool_reserves_the_whole_copy)
+{
+  struct place_volume volumes[] = {
+    make_leaving_volume (),
+    { .hosts = { 1, 2 }, .target = NO_HOST, .bytes = { 0, 300, 300 } },
+  };
+  struct place_view view = make_view (3, 600, volumes, 2);
+
+  ck_assert_int_eq (place_check (&view, &volumes[1], 0), PLACE_OK);
+  volumes[0].target = 0;
+  ck_assert_int_eq (place_check (&view, &volumes[1], 0), PLACE_FULL);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -232,6 +289,9 @@ main (void)
   tcase_add_test (plans, a_copy_that_has_left_its_host_is_set_aside);
   tcase_add_test (plans, the_files_of_a_returned_disk_are_set_aside);
   tcase_add_test (plans, only_the_user_gives_up_a_copy);
+  tcase_add_test (plans, a_copy_changes_its_pool_on_its_host_if_it_fits);
+  tcase_add_loop_test (plans, no_other_move_stays_on_its_host, 0, 5);
+  tcase_add_test (plans, a_move_to_a_pool_reserves_the_whole_copy);
   suite_add_tcase (suite, plans);
 
   return run_suite (suite);

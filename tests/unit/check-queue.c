@@ -351,6 +351,22 @@ START_TEST (a_rebalance_does_not_wait_for_a_cancelled_rebuild)
 }
 END_TEST
 
+START_TEST (a_move_to_a_pool_needs_two_copies_until_its_end)
+{
+  moves[0].kind = QUEUE_FOR_MOVE;
+  moves[0].to = NO_HOST;
+  moves[0].chooses = true;
+  expect (0, QUEUE_READY);
+  volumes[0].is_in_sync = volumes[0].has_two_members = false;
+  volumes[0].source = 1;
+  expect (0, QUEUE_NOT_IN_SYNC);
+  moves[0].has_reached_pool = volumes[0].is_filling = true;
+  expect (0, QUEUE_FILLS);
+  volumes[0].has_two_members = true;
+  expect (0, QUEUE_DONE);
+}
+END_TEST
+
 START_TEST (hints_need_a_clear_case)
 {
   const uint64_t day_ms = UINT64_C (24) * 3600 * 1000, gib = 1 << 30;
@@ -393,6 +409,7 @@ main (void)
   tcase_add_test (verdicts, a_host_takes_part_in_two_rebuilds);
   tcase_add_test (verdicts, no_waiting_move_holds_back_a_rebuild);
   tcase_add_test (verdicts, a_rebalance_does_not_wait_for_a_cancelled_rebuild);
+  tcase_add_test (verdicts, a_move_to_a_pool_needs_two_copies_until_its_end);
   tcase_add_test (verdicts, hints_need_a_clear_case);
   suite_add_tcase (suite, verdicts);
 

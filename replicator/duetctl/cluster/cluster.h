@@ -125,10 +125,27 @@ struct place_volume *view_find_key (const struct place_view *view,
 struct place_volume *view_volume (struct cluster *cluster, const char *key);
 /* Does this host have the volume KEY under the name that the record has? */
 bool view_has_name (const struct cluster *cluster, const char *key);
+/* The pool that the record has for this host's copy of ENTRY, and the data file
+ * for NAME there.  The caller frees the latter.
+ */
+#define view_own_pool(cluster, entry) \
+  cluster_record_pool_on (entry, (cluster)->me)
+#define view_own_file(cluster, entry, name) \
+  volume_file_in_pool (name, (cluster)->pair, view_own_pool (cluster, entry))
+/* Has the node of CONF the copy that the record names for this host? */
+bool view_keeps_copy (const struct cluster *cluster,
+                      const struct cluster_entry *entry,
+                      const struct volume_conf *conf);
 /* Returns rebuild-after= of pair.conf, or its default. */
 uint64_t view_rebuild_after_ms (const struct cluster *cluster);
 /* Returns the index of POOL in the view.  No host has the pool 0. */
 unsigned view_pool_index (const struct cluster *cluster, const char *pool);
+/* Returns the pool that a further copy of VOLUME gets now. */
+const char *view_pool (const struct cluster *cluster,
+                       const struct place_volume *volume);
+/* Lets further copies of VOLUME go to POOL.  WANTED is that of a job, or "". */
+void view_set_pool (const struct cluster *cluster, struct place_volume *volume,
+                    const char *pool, const char *wanted);
 /* Describes a volume without copies. */
 struct place_volume view_new_volume (const struct cluster *cluster,
                                      const char *name, const char *pool);
@@ -153,9 +170,10 @@ const struct reported_copy *view_copy (const struct cluster *cluster,
 /* Checks with the gate that the copy of VOLUME may leave the host FROM. */
 bool view_check_move (const struct cluster *cluster,
                       const struct place_volume *volume, int from);
-/* Says why HOST cannot get a copy of VOLUME, without the name of the host. */
+/* Says why HOST cannot get the copy of VOLUME on FROM, without any name. */
 const char *view_explain_refusal (const struct cluster *cluster,
-                                  const struct place_volume *volume, int host);
+                                  const struct place_volume *volume, int from,
+                                  int host);
 /* Checks the host WANTED for a copy of VOLUME, or chooses one if it is NO_HOST.
  * FROM is as for place_choose.  Returns the host, or NO_HOST after printing the
  * reasons.
@@ -347,7 +365,9 @@ int sync_finish (const char *name);
 
 struct queue_claim;
 
-/* The copy of the volume KEY on one host is replaced by one on another. */
+/* The copy of the volume KEY on one host is replaced by one on another host,
+ * or in another pool.
+ */
 struct replacement {
   char key[ID_TEXT];
   int from, to;                    /* "to" may be NO_HOST until replace_begin */
@@ -358,6 +378,11 @@ struct replacement {
 
 /* Reserves the room, and notes the change in the record. */
 bool replace_begin (struct cluster *cluster, struct replacement *change);
+/* After that: names the new host, with the pool if that is another one.  The
+ * caller frees the text.
+ */
+char *replace_name_target (const struct cluster *cluster,
+                           const struct replacement *change);
 /* On the host that keeps its copy: restarts the node for its new peer, and
  * changes the record.  The caller holds sync_lock.
  */

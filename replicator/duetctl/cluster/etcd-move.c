@@ -231,8 +231,7 @@ find_peer (const struct cluster *cluster, const struct cluster_entry *entry)
 static uint64_t
 find_id (const struct cluster *cluster, const struct cluster_entry *entry)
 {
-  CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
-                                                 entry->pool);
+  CLEANUP_FREE char *file = view_own_file (cluster, entry, entry->name);
   char id[ID_TEXT];
 
   if (entry_id (entry) != 0)

@@ -24,8 +24,7 @@ move_keeper_scan (const struct cluster *cluster, const char *key,
 
   if (!entry->exists)
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
-  CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
-                                                 entry->pool);
+  CLEANUP_FREE char *file = view_own_file (cluster, entry, entry->name);
 
   return file != NULL && copy_files_scan (file, offset, clock_ms () + PART_MS);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * move.c: moves a copy to another host while clients write.
+ * move.c: moves a copy to another host or pool while clients write.
  *
  * The host that gives up its copy sends the files of its node, while that node
  * stays a member.  Snapshots show what has changed meanwhile, and each round
@@ -345,8 +345,14 @@ stop_node (struct move *move, struct byte_ranges *ranges)
   if (!reach_keeper (move) || (ranges != NULL && !check_source (move)) ||
       !check_both_nodes (move))
     return false;
+  /* If the copy stays on this host, the next serial is that of its new node.
+   * No node has the one before it, because a claim precedes each change.
+   */
+  uint64_t serial = move->change.serial -
+    (move->change.to == move->change.from);
+
   if (!sync_write_conf (move->cluster, move->change.key, entry->name,
-                        entry->hosts, move->change.serial) ||
+                        entry->hosts, serial) ||
       !pause_link (move))
     return false;
   if (ranges != NULL && !ask_ranges (move, move->snapshot, NULL, ranges))
@@ -388,9 +394,12 @@ send_copy (struct move *move)
 
   if (!check_source (move) || !replace_begin (move->cluster, &move->change))
     return false;
+  CLEANUP_FREE char *target = replace_name_target (move->cluster,
+                                                   &move->change);
+
   queue_claim_report (move->claim, "%s: sending its copy from %s to %s",
                       move->name, view_name (move->cluster, move->change.from),
-                      view_name (move->cluster, move->change.to));
+                      target);
   move->transfer = transfer_open (move->cluster, &move->change);
   done = send_files (move) && commit (move);
   if (transfer_is_unreadable (move->transfer))
@@ -431,11 +440,14 @@ rebuild_from_keeper (struct move *move)
 {
   if (!check_keeper (move) || !replace_begin (move->cluster, &move->change))
     return false;
+  CLEANUP_FREE char *target = replace_name_target (move->cluster,
+                                                   &move->change);
+
   queue_claim_report (
     move->claim,
     "%s: %s sends its copy to %s, and has the only current one until "
     "that is complete",
-    move->name, move->keeper->name, view_name (move->cluster, move->change.to));
+    move->name, move->keeper->name, target);
   return stop_node (move, NULL) && commit (move);
 }
 

@@ -34,6 +34,20 @@ queue_edit_planned_move (const struct cluster *cluster,
   return move;
 }
 
+struct queued_move
+queue_edit_pool_move (const struct cluster *cluster,
+                      const struct place_volume *volume, const char *pool)
+{
+  const char *from = cluster_record_find_outside (
+    cluster_entry (cluster, volume->key), pool, "");
+  struct queued_move move = queue_edit_new_move (
+    cluster, volume, view_index (cluster, from), NO_HOST);
+
+  move.gives_up = false;
+  snprintf (move.pool, sizeof move.pool, "%s", pool);
+  return move;
+}
+
 struct addition {
   enum queue_kind kind;
   struct queued_moves moves;
@@ -46,7 +60,10 @@ find_move (const struct cluster_job *job, const struct queued_move *move)
 {
   vector_foreach (one, job->moves)
     if (strcmp (one->key, move->key) == 0 &&
-        strcmp (one->from, move->from) == 0 && strcmp (one->to, move->to) == 0)
+        strcmp (one->pool, move->pool) == 0 &&
+        (move->pool[0] != '\0' ||
+         (strcmp (one->from, move->from) == 0 &&
+          strcmp (one->to, move->to) == 0)))
       return one;
   return NULL;
 }
@@ -354,10 +371,16 @@ remove_move (struct cluster *cluster, const struct queue_move *move,
 {
   struct cluster_job *job = cluster_record_job (&cluster->record, move->job);
   struct queued_move *stored = queue_stored (cluster, move);
+  struct queued_move next = {};
 
+  /* A rebuild may have put a copy into the former pool meanwhile. */
+  if (move->verdict == QUEUE_DONE && stored->pool[0] != '\0')
+    next = queue_edit_pool_move (cluster, move->volume, stored->pool);
   count_move (cluster, job, move, events);
   queued_move_clear (stored);
   vector_remove (&job->moves, (size_t) (stored - job->moves.at));
+  if (next.from[0] != '\0')
+    add_move (cluster, job, &next);
   if (job->moves.count == 0 && move->kind == QUEUE_FOR_REBALANCE)
     lists_set (events, "",
                files_text ("rebalance: the queue has finished: %" PRIu64

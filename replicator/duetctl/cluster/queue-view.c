@@ -10,6 +10,8 @@ static struct queue_move
 convert_move (const struct cluster *cluster, const struct cluster_job *job,
               const struct queued_move *move)
 {
+  const struct cluster_entry *entry = cluster_entry (cluster, move->key);
+
   return (struct queue_move){
     .job = job->id,
     .number = move->number,
@@ -21,6 +23,8 @@ convert_move (const struct cluster *cluster, const struct cluster_job *job,
     .to = view_index (cluster, move->to),
     .chooses = move->to[0] == '\0',
     .gives_up = move->gives_up,
+    .has_reached_pool = strcmp (cluster_record_pool_on (entry, move->from),
+                                move->pool) == 0,
     .reason = cluster_record_reason (move),
     .attempts = (unsigned) move->attempts,
     .has_failed = move->has_failed,
@@ -121,8 +125,9 @@ queue_view_explain (const struct cluster *cluster,
     return format_text ("%u attempts have failed: %s", move->attempts,
                         stored->error);
   if (move->verdict == QUEUE_NO_PLACE && move->to != NO_HOST)
-    return format_text ("%s %s", view_name (cluster, move->to),
-                        view_explain_refusal (cluster, move->volume, move->to));
+    return format_text (
+      "%s %s", view_name (cluster, move->to),
+      view_explain_refusal (cluster, move->volume, move->from, move->to));
   if (move->verdict == QUEUE_REBUILD)
     return format_text (
       "%s needs its second copy first",
@@ -140,7 +145,7 @@ queue_view_explain (const struct cluster *cluster,
 #define SELF queue_row
 static SCHEMA_STRUCT (
   queue_row, OBJECT, FIELD (volume, "volume", ALWAYS),
-  FIELD (from, "from", ALWAYS), FIELD (to, "to", ALWAYS),
+  FIELD (from, "from", ALWAYS), FIELD (to, "to", ALWAYS), FIELD (pool, "pool"),
   FIELD (reason, "reason"), FIELD (done_bytes, "done_bytes", ALWAYS),
   FIELD (total_bytes, "total_bytes", ALWAYS), FIELD (runs, "running", ALWAYS),
   FIELD (waits, "waits", .keeps_null = true, .or_null = true),
@@ -169,6 +174,7 @@ SCHEMA_VECTOR (queue_statuses, LIST, queue_status);
 
 struct totals {
   uint64_t done_bytes, left_bytes, running;
+  uint64_t later_moves; /* to a pool; each is queued after the previous one */
   uint64_t timed_bytes, timed_ms;
 };
 
@@ -183,7 +189,9 @@ find_target (const struct cluster *cluster, const struct queued_move *move)
   if (entry->next.exists)
     return entry->next.to;
   vector_foreach (host, entry->hosts)
-    if (host->value == entry->serial && !entry_has_host (entry, move->from))
+    if (host->value == entry->serial &&
+        (!entry_has_host (entry, move->from) ||
+         strcmp (cluster_record_pool_on (entry, move->from), move->pool) == 0))
       return host->key;
   return "";
 }
@@ -196,12 +204,13 @@ count_sent_bytes (const struct cluster *cluster, const struct queued_move *move,
   const struct reported_copy *copy = view_copy (cluster, move->key,
                                                 move->runner);
 
-  if (!entry_has_host (entry, target))
+  if (!entry_has_host (entry, target) || strcmp (entry->next.to, target) == 0)
     return MIN (reported_arrival (cluster_report_of (cluster, target),
                                   move->key, entry->next.serial),
                 move->bytes);
   /* A host that keeps its copy has sent no files, and fills a blank node. */
-  if (!entry_has_host (entry, move->runner) || copy->is_in_sync)
+  if (!entry_has_host (entry, move->runner) ||
+      strcmp (move->runner, target) == 0 || copy->is_in_sync)
     return move->bytes;
   return (uint64_t) ((double) move->bytes * (double) copy->resync.done_bytes /
                      (double) MAX (copy->resync.total_bytes, 1));
@@ -212,6 +221,7 @@ describe_move (const struct cluster *cluster, const struct queue_move *move,
                struct totals *totals)
 {
   const struct queued_move *stored = queue_stored (cluster, move);
+  const struct cluster_entry *entry = cluster_entry (cluster, stored->key);
   const char *target = find_target (cluster, stored);
   bool runs = move->verdict == QUEUE_RUNS || move->verdict == QUEUE_FILLS;
   uint64_t sent = runs
@@ -223,14 +233,21 @@ describe_move (const struct cluster *cluster, const struct queue_move *move,
   totals->done_bytes += sent;
   totals->left_bytes += stored->bytes - sent;
   totals->running += runs;
+  if (stored->pool[0] != '\0' &&
+      cluster_record_find_outside (entry, stored->pool, stored->from)[0] !=
+        '\0') {
+    totals->later_moves++;
+    totals->left_bytes += stored->bytes;
+  }
   if (sent > 0 && stored->began_s != 0 && now_s > stored->began_s) {
     totals->timed_bytes += sent;
     totals->timed_ms += (now_s - stored->began_s) * 1000;
   }
   return (struct queue_row){
-    .volume = lists_copy_text (cluster_entry (cluster, stored->key)->name),
+    .volume = lists_copy_text (entry->name),
     .from = lists_copy_text (cluster_host_name (cluster, stored->from)),
     .to = lists_copy_text (cluster_host_name (cluster, target)),
+    .pool = lists_copy_text (stored->pool),
     .reason = lists_copy_text (stored->reason),
     .done_bytes = sent,
     .total_bytes = stored->bytes,
@@ -322,6 +339,7 @@ queue_view_describe (const struct cluster *cluster,
     if (move->job == job->id)
       vector_add (&status.moves, describe_move (&own, move, &totals));
   failed_moves_set (&status.failed, &job->failed);
+  status.total_moves += totals.later_moves;
   status.done_bytes = totals.done_bytes;
   status.total_bytes = totals.done_bytes + totals.left_bytes;
   estimate_seconds (&status, &totals);

@@ -21,7 +21,7 @@
 
 /* A move that has not ended.  It has the names of the volume and the hosts. */
 struct queue_row {
-  const char *volume, *from, *to, *reason;
+  const char *volume, *from, *to, *pool, *reason;
   uint64_t done_bytes, total_bytes;
   bool runs;
   const char *waits; /* why; NULL if it runs */
@@ -87,6 +87,13 @@ struct queued_move queue_edit_new_move (const struct cluster *cluster,
 struct queued_move
 queue_edit_planned_move (const struct cluster *cluster,
                          const struct rebalance_move *planned);
+
+/* Returns the next move that brings VOLUME to POOL.  If all copies are there,
+ * it has no "from".
+ */
+struct queued_move queue_edit_pool_move (const struct cluster *cluster,
+                                         const struct place_volume *volume,
+                                         const char *pool);
 
 /* Adds a job of KIND with MOVES, which removes the hosts LEAVING.  If an open
  * job does the same, that one continues, with the further moves.  Returns the

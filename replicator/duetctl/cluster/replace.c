@@ -38,8 +38,7 @@ scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
              bool *is_done)
 {
   const struct cluster_entry *entry = cluster_entry (cluster, key);
-  CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
-                                                 entry->pool);
+  CLEANUP_FREE char *file = view_own_file (cluster, entry, entry->name);
   struct scan scan = {};
 
   files_load (SCAN_FILE (key), AS (scan, &scan));
@@ -84,7 +83,8 @@ stays_in_room (const struct place_view *view, const struct place_volume *volume,
     volume->has_two_members &&
     rooms_are_same (view->hosts, place_peer (volume, change->from),
                     change->to) &&
-    (volume->stays_in_room || !rooms_has_both (view, volume));
+    (volume->stays_in_room ||
+     (!rooms_has_both (view, volume) && !volume->changes_pool));
 }
 
 static bool
@@ -117,14 +117,31 @@ reserve (struct cluster *cluster, void *argument)
   change->serial = cluster->record.revision;
   entry->is_filling = true;
   entry->filling_bytes = volume->bytes[me];
+  const char *pool = files_text ("%s", view_pool (cluster, volume));
+
   cluster_next_clear (&entry->next);
   entry->next = (struct cluster_next){ .exists = true,
                                        .serial = change->serial };
+  if (strcmp (pool, entry->pool) != 0)
+    snprintf (entry->next.pool, POOL_NAME, "%s", pool);
   entry->next.stays_in_room = stays_in_room (&cluster->view, volume, change);
   strcpy (entry->next.owner, cluster->me);
   snprintf (entry->next.from, ID_TEXT, "%s", view_host (cluster, change->from));
   snprintf (entry->next.to, ID_TEXT, "%s", view_host (cluster, change->to));
   return change->to != NO_HOST && note_eviction (cluster, volume, change);
+}
+
+char *
+replace_name_target (const struct cluster *cluster,
+                     const struct replacement *change)
+{
+  const struct cluster_entry *entry = cluster_entry (cluster, change->key);
+  const char *pool = entry_next_pool (entry);
+  const char *host = cluster_host_name (cluster, entry->next.to);
+
+  if (strcmp (pool, cluster_record_pool_on (entry, entry->next.from)) == 0)
+    return format_text ("%s", host);
+  return format_text ("%s (pool %s)", host, pool);
 }
 
 bool
@@ -134,10 +151,10 @@ replace_begin (struct cluster *cluster, struct replacement *change)
     return false;
   const struct cluster_entry *entry = cluster_entry (cluster, change->key);
   const char *from = entry->next.from;
+  CLEANUP_FREE char *target = replace_name_target (cluster, change);
 
   history_note (strcmp (from, cluster->me) == 0 ? KIND_MOVE : KIND_REBUILD,
-                entry->name, "begun: a new copy on %s%s%s",
-                cluster_host_name (cluster, entry->next.to),
+                entry->name, "begun: a new copy on %s%s%s", target,
                 from[0] != '\0' ? " replaces the one on " : "",
                 from[0] != '\0' ? cluster_host_name (cluster, from) : "");
   return true;
@@ -180,6 +197,19 @@ note_keeper (struct cluster_keepers *replaced, const char *host,
   }
 }
 
+/* The volume has the pool of its newest copy. */
+static void
+note_pools (struct cluster_entry *entry, const char *keeper)
+{
+  const char *kept = files_text ("%s", cluster_record_pool_on (entry, keeper));
+
+  if (entry->next.pool[0] != '\0')
+    lists_set_text (&entry->pool, entry->next.pool);
+  pairs_clear (&entry->pools);
+  if (strcmp (kept, entry->pool) != 0)
+    lists_set (&entry->pools, keeper, kept);
+}
+
 static bool
 commit (struct cluster *cluster, void *argument)
 {
@@ -193,6 +223,7 @@ commit (struct cluster *cluster, void *argument)
   const char *from = entry->next.from;
   const char *text = restart_applied_text (entry->name);
 
+  note_pools (entry, cluster->me);
   counts_set (&entry->hosts, &hosts);
   if (from[0] != '\0')
     note_keeper (&entry->replaced, from, commitment->keeper);

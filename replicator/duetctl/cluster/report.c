@@ -325,6 +325,21 @@ add_kept_spares (const struct cluster *cluster, struct findings *findings)
                      spare->reason, spare->advice);
 }
 
+/* A move to another pool has failed, or was cancelled, between the copies. */
+static void
+add_half_moved_volumes (const struct cluster *cluster,
+                        struct findings *findings)
+{
+  vector_foreach (entry, cluster->record.volumes) {
+    const char *host = cluster_record_find_outside (entry, entry->pool, "");
+
+    if (host[0] != '\0' && entry->hosts.count == CONF_NODES &&
+        cluster_record_wanted_pool (&cluster->record, entry->key)[0] == '\0')
+      findings_note (findings, FINDING_TWO_POOLS, entry->name, entry->pool,
+                     cluster_record_pool_on (entry, host));
+  }
+}
+
 /* Such a host holds back "duetctl apply", and each unfinished task of it. */
 static void
 add_half_added_hosts (const struct cluster *cluster, struct findings *findings)
@@ -375,6 +390,7 @@ list_findings (const struct cluster *cluster)
   vector_foreach (host, cluster->record.hosts)
     check_host (cluster, host->id, &findings);
   add_kept_spares (cluster, &findings);
+  add_half_moved_volumes (cluster, &findings);
   host_rooms_judge (cluster, &findings);
   return findings;
 }

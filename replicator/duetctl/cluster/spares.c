@@ -236,8 +236,9 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
   uint64_t since = entry_since (entry, cluster->me);
   struct spare_facts *facts = &spare->facts;
   AUTO (left_notes, left) = left_files_load ();
+  const struct left_note *note = vector_find (left, key, spare->key);
 
-  facts->is_returning = vector_find (left, key, spare->key) != NULL;
+  facts->is_returning = note != NULL && note->serial == spare->serial;
   facts->is_empty = !files_exists (spare->file) ||
     existing_data_use (NULL, spare->file) == USE_NONE;
   facts->is_expected = is_locked || since == spare->serial ||

@@ -50,6 +50,21 @@ read_settings (const char *name)
   return edit_pair (conf, file, lines);
 }
 
+/* Returns the TEXT of the VOLUME.conf of NAME for a node in POOL. */
+static char *
+select_pool (const char *name, const char *text, const char *pool)
+{
+  CLEANUP_FREE char *path = conf_path (name);
+  CLEANUP_CONF struct volume_conf *conf = conf_parse_in_pair (
+    path, text, NULL, (char[CONF_ERROR]){ "" });
+
+  if (conf == NULL || strcmp (pools_of_volume (conf), pool) == 0)
+    return format_text ("%s", text);
+  return edit_setting (
+    conf, text,
+    files_text ("in-pool=%s", strcmp (pool, POOL_DEFAULT) != 0 ? pool : ""));
+}
+
 /* Only a new file gets the record's text.  volume-text.c updates the others. */
 static char *
 format_conf (const struct cluster *cluster, const char *key, const char *name,
@@ -59,8 +74,12 @@ format_conf (const struct cluster *cluster, const char *key, const char *name,
   const char *before = "placement=";
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_FREE char *own = conf != NULL ? read_settings (name) : NULL;
-  const char *lines = own != NULL ? own : entry->text;
-  char *text = format_text ("%s", lines != NULL ? lines : "");
+  const char *lines = own != NULL ? own
+    : entry->text != NULL         ? entry->text
+                                  : "";
+  char *text = view_keeps_copy (cluster, entry, conf)
+    ? format_text ("%s", lines)
+    : select_pool (name, lines, view_own_pool (cluster, entry));
 
   if (text[0] != '\0' && text[strlen (text) - 1] != '\n')
     format_append (&text, "\n");
@@ -97,7 +116,8 @@ sync_prepare_restart (const struct cluster *cluster, const char *key,
 
 struct own {
   struct cluster *cluster;
-  const char *key, *name, *file;
+  const char *key, *name;
+  const char *file; /* in the pool that the record has for this host */
   const struct cluster_entry *entry;
   struct place_local local;
 };
@@ -129,8 +149,10 @@ take_arrived_files (const struct cluster *cluster, const char *key,
   const struct cluster_entry *entry = cluster_entry (cluster, key);
   uint64_t since = entry_since (entry, cluster->me);
 
-  return copy_files_rename (
-    copy_spare_path (cluster->pair, entry->pool, key, since, COPY_NEW), file);
+  return copy_files_rename (copy_spare_path (cluster->pair,
+                                             view_own_pool (cluster, entry),
+                                             key, since, COPY_NEW),
+                            file);
 }
 
 bool
@@ -177,23 +199,41 @@ static bool
 set_aside (const struct own *own)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (own->name);
-  const char *spare = copy_spare_path (own->cluster->pair, own->entry->pool,
-                                       own->key, own->local.conf_serial,
-                                       COPY_SUPERSEDED);
 
-  if (conf != NULL && must_leave_files (conf))
+  if (conf == NULL)
+    return fail_with (false, "%s.conf is invalid: duetctl check %s", own->name,
+                      own->name);
+  if (must_leave_files (conf))
     return left_files_note (own->name, conf, false);
-  copy_files_rename_new (own->file, spare);
+  CLEANUP_FREE char *file = volume_file (own->name, conf);
+
+  copy_files_rename_new (file,
+                         copy_spare_path (conf, pools_of_volume (conf),
+                                          own->key, own->local.conf_serial,
+                                          COPY_SUPERSEDED));
   return true;
 }
 
 static bool
-has_own_files (const struct own *own)
+is_own_file (const struct own *own, const char *file)
 {
   char id[ID_TEXT];
 
-  return existing_volume_id (NULL, own->file, id) &&
+  return existing_volume_id (NULL, file, id) &&
     strcmp (own->entry->id, id) == 0;
+}
+
+#define has_own_files(own) is_own_file (own, (own)->file)
+
+static bool
+has_stray_files (const struct own *own, const struct volume_conf *conf)
+{
+  if (conf == NULL || !conf_is_elsewhere (conf) ||
+      pool_health_is_down (conf, pools_of_volume (conf), NULL))
+    return false;
+  CLEANUP_FREE char *file = volume_file (own->name, conf);
+
+  return is_own_file (own, file);
 }
 
 static bool
@@ -201,7 +241,8 @@ check_pool (const struct own *own)
 {
   char why[POOL_WHY];
 
-  return !pool_health_is_down (own->cluster->pair, own->entry->pool, why) ||
+  return !pool_health_is_down (own->cluster->pair,
+                               view_own_pool (own->cluster, own->entry), why) ||
     fail_with (false, "%s.", why);
 }
 
@@ -339,7 +380,7 @@ carry_out (const struct own *own, unsigned steps)
   if (needs_lock && lock == -1)
     return false;
   /* A killed process may have saved settings for a restart that never came. */
-  if (!own->local.has_conf ||
+  if (!own->local.has_conf || (steps & PLACE_SET_ASIDE) != 0 ||
       (steps == 0 && !task_exists (own->name, TASK_PLACE)))
     restart_end (own->name);
   if (steps == (PLACE_STOP | PLACE_CONFIGURE) &&
@@ -391,9 +432,7 @@ describe (const struct own *own, const struct volume_conf *conf)
     .since = entry_since (own->entry, me),
     .has_conf = conf != NULL,
     .is_node = conf != NULL && !conf_is_elsewhere (conf),
-    .has_stray_files = conf != NULL && conf_is_elsewhere (conf) &&
-      !pool_health_is_down (conf, pools_of_volume (conf), NULL) &&
-      has_own_files (own),
+    .has_stray_files = has_stray_files (own, conf),
     .conf_serial = conf != NULL ? conf->serial : 0,
     .next_serial = next.serial,
     .owns_next = is_owner,
@@ -408,8 +447,7 @@ follow_volume (struct cluster *cluster, const char *key)
   const struct cluster_entry *entry = cluster_entry (cluster, key);
   const char *name = entry->name;
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  CLEANUP_FREE char *file = volume_file_in_pool (name, cluster->pair,
-                                                 entry->pool);
+  CLEANUP_FREE char *file = view_own_file (cluster, entry, name);
   struct own own = { cluster, key, name, file, entry, { .serial = 0 } };
   /* A volume of the pair that has grown gets its line here. */
   bool is_adopted = conf != NULL && conf->key == 0 && conf->pair != NULL &&
@@ -544,14 +582,9 @@ static bool
 give_up_superseded (struct cluster *cluster, struct volume *volume,
                     const char *key)
 {
-  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
-  struct own own = {
-    .cluster = cluster,
-    .key = key,
-    .name = volume->name,
-    .file = file,
-    .entry = cluster_entry (cluster, key),
-  };
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  CLEANUP_FREE char *file = view_own_file (cluster, entry, volume->name);
+  struct own own = { cluster, key, volume->name, file, entry, { .serial = 0 } };
 
   own.local = describe (&own, volume->conf);
   unsigned steps = place_steps (&own.local);

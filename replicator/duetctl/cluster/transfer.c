@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * transfer.c: sends the files of a node to another host, by ssh.
+ * transfer.c: sends the files of a node to another host by ssh, or to another
+ * pool of this host.
  *
  * Each message is a line of JSON.  "open" names a file by the ending of its
  * path.  "length" is followed by so many bytes for "offset", unless "zeros" is
@@ -103,8 +104,9 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   struct transfer *transfer = calloc (1, sizeof *transfer);
   const struct timeval limit = { .tv_sec = LIMIT_SILENT_MS / 1000 };
-  const struct conf_node *node = calls_node (cluster,
-                                             view_host (cluster, change->to));
+  const struct conf_node *node = change->to != change->from
+    ? calls_node (cluster, view_host (cluster, change->to))
+    : NULL;
   const struct request request = { .key = change->key,
                                    .serial = change->serial };
   int ends[2];

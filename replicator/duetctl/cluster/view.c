@@ -68,6 +68,16 @@ view_has_name (const struct cluster *cluster, const char *key)
 }
 
 bool
+view_keeps_copy (const struct cluster *cluster,
+                 const struct cluster_entry *entry,
+                 const struct volume_conf *conf)
+{
+  return conf != NULL && !conf_is_elsewhere (conf) &&
+    entry_has_host (entry, cluster->me) &&
+    entry_since (entry, cluster->me) <= conf->serial;
+}
+
+bool
 view_find_volume (const struct cluster *cluster, const char *name,
                   char key[ID_TEXT])
 {
@@ -111,6 +121,49 @@ view_pool_index (const struct cluster *cluster, const char *pool)
   return strcmp (pool, POOL_DEFAULT) == 0;
 }
 
+static void
+set_pool (const struct cluster *cluster, struct place_volume *volume,
+          const char *name, const char *pool)
+{
+  volume->pool = view_pool_index (cluster, pool);
+  for (int i = 0; i < cluster->view.host_count; i++) {
+    const struct report *report = cluster_report_of (cluster,
+                                                     view_host (cluster, i));
+
+    volume->is_blocked[i] = flags_is_set (report->other_data,
+                                          files_text ("%s/%s", pool, name));
+  }
+}
+
+/* A lost copy is rebuilt in the pool of the other one, which is known to work.
+ */
+const char *
+view_pool (const struct cluster *cluster, const struct place_volume *volume)
+{
+  const struct cluster_entry *entry = cluster_entry (cluster, volume->key);
+  const char *wanted = cluster_record_wanted_pool (&cluster->record,
+                                                   volume->key);
+
+  if (volume->source != NO_HOST && !volume->is_filling)
+    return cluster_record_pool_on (entry, view_host (cluster, volume->source));
+  return entry->next.exists || wanted[0] == '\0' ? entry_next_pool (entry)
+                                                 : wanted;
+}
+
+void
+view_set_pool (const struct cluster *cluster, struct place_volume *volume,
+               const char *pool, const char *wanted)
+{
+  const struct cluster_entry *entry = cluster_entry (cluster, volume->key);
+
+  set_pool (cluster, volume, entry->name, pool);
+  volume->changes_pool = strcmp (pool, wanted) == 0;
+  for (int i = 0; i < cluster->view.host_count; i++)
+    volume->is_in_other_pool[i] = place_has_copy (volume, i) &&
+      strcmp (cluster_record_pool_on (entry, view_host (cluster, i)), pool) !=
+        0;
+}
+
 struct place_volume
 view_new_volume (const struct cluster *cluster, const char *name,
                  const char *pool)
@@ -119,19 +172,12 @@ view_new_volume (const struct cluster *cluster, const char *name,
   struct place_volume volume = {
     .guest = names_guest (name),
     .base = base != NULL ? names_guest (base + 1) : 0,
-    .pool = view_pool_index (cluster, pool),
     .hosts = { NO_HOST, NO_HOST },
     .target = NO_HOST,
     .source = NO_HOST,
   };
 
-  for (int i = 0; i < cluster->view.host_count; i++) {
-    const struct report *report = cluster_report_of (cluster,
-                                                     view_host (cluster, i));
-
-    volume.is_blocked[i] = flags_is_set (report->other_data,
-                                         files_text ("%s/%s", pool, name));
-  }
+  set_pool (cluster, &volume, name, pool);
   return volume;
 }
 
@@ -195,6 +241,8 @@ describe_volume (struct cluster *cluster, const char *key)
     volume.bytes[volume.hosts[0]] = entry->filling_bytes;
   volume.is_filling = entry->is_filling && volume.source != NO_HOST &&
     volume.alone_ms < START_MS;
+  view_set_pool (cluster, &volume, view_pool (cluster, &volume),
+                 cluster_record_wanted_pool (&cluster->record, key));
   return volume;
 }
 
@@ -323,7 +371,7 @@ view_check_move (const struct cluster *cluster,
 
 const char *
 view_explain_refusal (const struct cluster *cluster,
-                      const struct place_volume *volume, int host)
+                      const struct place_volume *volume, int from, int host)
 {
   static const char *const texts[] = {
     [PLACE_OK] = "has too little room for this and the earlier moves",
@@ -337,7 +385,8 @@ view_explain_refusal (const struct cluster *cluster,
     [PLACE_BLOCKED] = "has the data of a deleted volume of this name",
     [PLACE_FULL] = "has too little room",
   };
-  enum place_refusal refusal = place_check (&cluster->view, volume, host);
+  enum place_refusal refusal = place_check_move (&cluster->view, volume, from,
+                                                 host);
   const struct report *report = cluster_report_of (cluster,
                                                    view_host (cluster, host));
 
@@ -346,19 +395,30 @@ view_explain_refusal (const struct cluster *cluster,
     : texts[refusal];
 }
 
-/* WANTED is as for view_choose. */
+/* Returns the name of the pool INDEX, which some host has. */
+static const char *
+name_pool (const struct cluster *cluster, unsigned index)
+{
+  vector_foreach (report, cluster->reports)
+    vector_foreach (pool, report->pools)
+      if (view_pool_index (cluster, pool->name) == index)
+        return pool->name;
+  return POOL_DEFAULT;
+}
+
+/* FROM and WANTED are as for view_choose. */
 static struct advice *
 advise_place (const struct cluster *cluster, const struct place_volume *volume,
-              int wanted)
+              int from, int wanted)
 {
   const struct cluster_entry *entry = cluster_entry (cluster, volume->key);
 
   for (int i = 0; entry->exists && i < cluster->view.host_count; i++) {
     if ((wanted != NO_HOST && i != wanted) ||
-        place_check (&cluster->view, volume, i) != PLACE_BLOCKED)
+        place_check_move (&cluster->view, volume, from, i) != PLACE_BLOCKED)
       continue;
-    CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
-                                                   entry->pool);
+    CLEANUP_FREE char *file = volume_file_in_pool (
+      entry->name, cluster->pair, name_pool (cluster, volume->pool));
 
     return ADVISE ({ ADVICE_MOVE_LEFTOVER,
                      files_text ("%s:%s", view_name (cluster, i), file) });
@@ -371,16 +431,18 @@ view_choose (const struct cluster *cluster, const struct place_volume *volume,
              int from, int wanted)
 {
   const struct place_view *view = &cluster->view;
-  int host = wanted != NO_HOST ? wanted : place_choose (view, volume, from);
+  int host = wanted != NO_HOST ? wanted
+                               : place_choose_move (view, volume, from);
   CLEANUP_FREE char *reasons = NULL;
 
-  if (host != NO_HOST && place_check (view, volume, host) == PLACE_OK)
+  if (host != NO_HOST &&
+      place_check_move (view, volume, from, host) == PLACE_OK)
     return host;
   for (int i = 0; i < view->host_count; i++)
     if (wanted == NO_HOST || i == wanted)
       format_append (&reasons, "%s %s %s", reasons != NULL ? "," : "",
                      view_name (cluster, i),
-                     view_explain_refusal (cluster, volume, i));
-  return fail_advising (NO_HOST, advise_place (cluster, volume, wanted),
+                     view_explain_refusal (cluster, volume, from, i));
+  return fail_advising (NO_HOST, advise_place (cluster, volume, from, wanted),
                         "there is no place for the copy:%s.", reasons);
 }

@@ -34,6 +34,7 @@ struct versions {
   const struct volume_conf *own, *before, *after;
 };
 
+/* in-pool= shows where the present files are, so only sync.c changes it. */
 static bool
 follows_record (const struct versions *versions, const char *key)
 {
@@ -41,7 +42,8 @@ follows_record (const struct versions *versions, const char *key)
   AUTO (strings, before) = values_of (versions->before, key);
   AUTO (strings, after) = values_of (versions->after, key);
 
-  return schema_equal (AS (strings, &own), AS (strings, &before)) &&
+  return strcmp (key, "in-pool") != 0 &&
+    schema_equal (AS (strings, &own), AS (strings, &before)) &&
     !schema_equal (AS (strings, &before), AS (strings, &after));
 }
 
@@ -102,12 +104,9 @@ follow_volume (const struct cluster *cluster,
                                                      id_text (conf->key, key));
   const char *after = entry->text;
   const char *before = cluster_record_entry (stored, key)->text;
-  bool keeps_copy = !conf_is_elsewhere (conf) &&
-    entry_has_host (entry, cluster->me) &&
-    entry_since (entry, cluster->me) <= conf->serial;
 
   if (before == NULL || after == NULL || strcmp (before, after) == 0 ||
-      keeps_copy)
+      view_keeps_copy (cluster, entry, conf))
     return true;
   CLEANUP_FREE char *own = conf_files_text (conf->path);
   CLEANUP_FREE char *merged = own != NULL

@@ -136,8 +136,7 @@ answer_remains (struct request *)
     return EXIT_REFUSED;
   cluster.record = cluster_record_load ();
   vector_foreach (entry, cluster.record.volumes) {
-    CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster.pair,
-                                                   entry->pool);
+    CLEANUP_FREE char *file = view_own_file (&cluster, entry, entry->name);
 
     if (!entry_has_host (entry, cluster.me))
       continue;
@@ -182,9 +181,9 @@ answer_receive_copy (struct request *request)
       strcmp (entry->next.to, cluster.me) != 0)
     return fail_with (EXIT_REFUSED,
                       "the record has no such move to this host.");
-  return pool_prepare_folder (cluster.pair, entry->pool) &&
-      transfer_receive (copy_spare_path (cluster.pair, entry->pool, key,
-                                         request->serial, COPY_NEW))
+  return pool_prepare_folder (cluster.pair, entry_next_pool (entry)) &&
+      transfer_receive (copy_spare_path (cluster.pair, entry_next_pool (entry),
+                                         key, request->serial, COPY_NEW))
     ? EXIT_OK
     : EXIT_REFUSED;
 }

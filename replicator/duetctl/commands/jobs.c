@@ -16,7 +16,10 @@ show_move (struct table *rows, const struct queue_row *move)
 
   table_add (row, "%s", move->volume);
   table_add (row, "%s", format_or_dash (move->from));
-  table_add (row, "%s", format_or_dash (move->to));
+  if (move->pool[0] != '\0')
+    table_add (row, "pool %s", move->pool);
+  else
+    table_add (row, "%s", format_or_dash (move->to));
   table_add (row, "%s", SIZE_OF (move->total_bytes));
   if (move->runs)
     table_add (row, "runs: %s are sent", SIZE_OF (move->done_bytes));

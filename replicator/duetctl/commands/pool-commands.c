@@ -256,8 +256,14 @@ static bool
 check_empty (const char *pool)
 {
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
+  AUTO (cluster_record, record) = cluster_record_load ();
   bool empty = volumes_list (&volumes);
 
+  vector_foreach (entry, record.volumes)
+    if (strcmp (cluster_record_wanted_pool (&record, entry->key), pool) == 0 ||
+        strcmp (entry->next.pool, pool) == 0)
+      return fail_with (false, "pool %s: %s moves there.  See: duetctl jobs",
+                        pool, entry->name);
   for (size_t i = 0; i < volumes.count; i++)
     if (strcmp (pools_of_volume (volumes.list[i].conf), pool) == 0) {
       complain ("pool %s still has the volume %s.  Delete the volume first.",

@@ -24,7 +24,9 @@ is_selected (const struct cluster *cluster, const struct selection *selection,
   return selection->host[0] != '\0' &&
     place_has_copy (volume, view_index (cluster, selection->host)) &&
     (selection->pool == NULL ||
-     volume->pool == view_pool_index (cluster, selection->pool));
+     strcmp (cluster_record_pool_on (cluster_entry (cluster, volume->key),
+                                     selection->host),
+             selection->pool) == 0);
 }
 
 static bool
@@ -152,7 +154,7 @@ why_it_is_remote (const struct cluster *cluster,
   const struct place_view *view = &cluster->view;
 
   if (place_check (view, volume, host) != PLACE_OK)
-    return view_explain_refusal (cluster, volume, host);
+    return view_explain_refusal (cluster, volume, NO_HOST, host);
   for (int i = 0; i < CONF_NODES; i++)
     if (volume->is_wanted[volume->hosts[i]] &&
         rooms_are_same (view->hosts, volume->hosts[i], host))
@@ -234,6 +236,17 @@ make_plan (struct cluster *cluster, const struct selection *selection,
   return moves;
 }
 
+static bool
+is_in_pool (const struct cluster *cluster, const struct selection *selection,
+            const char *file)
+{
+  char mount[POOL_PATH] = DATA_FOLDER;
+
+  pools_mount_point_on (cluster->pair, selection->pool,
+                        cluster_host_name (cluster, selection->host), mount);
+  return strncmp (file, mount, strlen (mount)) == 0;
+}
+
 /* An old copy stays if it has something that the current ones lack. */
 static bool
 check_no_spares (const struct cluster *cluster,
@@ -247,7 +260,8 @@ check_no_spares (const struct cluster *cluster,
     const struct cluster_entry *entry = cluster_entry (cluster, spare->key);
 
     if (entry->exists &&
-        (selection->pool == NULL || strcmp (selection->pool, entry->pool) == 0))
+        (selection->pool == NULL ||
+         is_in_pool (cluster, selection, spare->file)))
       good = fail_with (false,
                         "%s still has the old copy %s of %s, because %s.  "
                         "See: duetctl list",
@@ -330,7 +344,8 @@ run_rebalance (const struct command_line *line)
   if (is_given (line, OPTION_POOL) && !is_given (line, OPTION_FROM))
     return fail_with (EXIT_USAGE,
                       "--pool needs --from=HOST, because a copy "
-                      "moves to the same pool of another host.");
+                      "moves to the same pool of another host.  For another "
+                      "pool, see: duetctl move --help");
   if (!cluster_open (&cluster))
     return cluster_open_status (&cluster);
   if (!prepare (&cluster, line, &selection))

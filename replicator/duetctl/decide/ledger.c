@@ -74,10 +74,11 @@ add_volume (struct ledger *ledger, const struct place_view *view,
 
   for (int i = 0; i < view->host_count; i++) {
     struct ledger_sums *host = &ledger->hosts[i];
-    bool has_copy = place_has_copy (volume, i);
+    bool has_copy = place_has_copy (volume, i) && !volume->is_in_other_pool[i];
+    uint64_t stored = volume->is_in_other_pool[i] ? 0 : volume->bytes[i];
 
     if (volume->target == i || (has_copy && !volume->is_in_sync))
-      host->free_bytes -= size - (int64_t) volume->bytes[i];
+      host->free_bytes -= size - (int64_t) stored;
     if (has_copy)
       host->free_bytes -= incoming;
     else if (volume->target != i && volume->is_queued_for[i])

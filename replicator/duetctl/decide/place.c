@@ -157,6 +157,31 @@ place_choose (const struct place_view *view, const struct place_volume *volume,
   return best;
 }
 
+/* The host of an outdated copy may have lost its disk, and gets no new one. */
+enum place_refusal
+place_check_move (const struct place_view *view,
+                  const struct place_volume *volume, int from, int host)
+{
+  struct place_volume rest = *volume;
+  struct ledger ledger;
+
+  if (host == from && volume->changes_pool && volume->has_two_members &&
+      volume->is_in_other_pool[host])
+    rest.hosts[rest.hosts[1] == host] = NO_HOST;
+  ledger_open (&ledger, view, volume->pool, volume);
+  return check (view, &ledger, &rest, host);
+}
+
+int
+place_choose_move (const struct place_view *view,
+                   const struct place_volume *volume, int from)
+{
+  if (from != NO_HOST &&
+      place_check_move (view, volume, from, from) == PLACE_OK)
+    return from;
+  return place_choose (view, volume, from);
+}
+
 /* The largest volume is first, because the small ones can fill the gaps. */
 static const struct place_volume *
 pack_volumes (struct place_view *view, size_t first)

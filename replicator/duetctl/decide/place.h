@@ -32,8 +32,10 @@ struct place_volume {
   const char *key;
   /* The numbers of its guest and its template in Proxmox VE; 0: none. */
   unsigned guest, base;
-  unsigned pool;
-  int hosts[2];              /* each may be NO_HOST */
+  unsigned pool;                    /* a further copy goes there */
+  bool is_in_other_pool[HOSTS_MAX]; /* the copy on that host */
+  bool changes_pool;                /* such copies are to leave their pool */
+  int hosts[2];                     /* each may be NO_HOST */
   int target;                /* a move or rebuild has reserved room there */
   uint64_t bytes[HOSTS_MAX]; /* that each host stores, with the snapshots */
   /* Of superseded copies that may give their room to a rebuild. */
@@ -128,6 +130,14 @@ bool place_needs_eviction (const struct place_view *view,
  */
 int place_choose (const struct place_view *view,
                   const struct place_volume *volume, int from);
+/* Like place_check and place_choose.  But if the copy on FROM changes its pool,
+ * that host can have the new copy too, and is then the best one.
+ */
+enum place_refusal place_check_move (const struct place_view *view,
+                                     const struct place_volume *volume,
+                                     int from, int host);
+int place_choose_move (const struct place_view *view,
+                       const struct place_volume *volume, int from);
 /* Gives two hosts to each volume of VIEW from the index FIRST on.  Returns
  * NULL, or a volume that does not fit.
  */

@@ -224,7 +224,7 @@ judge_purpose (const struct place_view *view, const struct queue *queue,
   if (is_volume_taken (view, queue, move))
     return QUEUE_TURN;
   bool has_left = (move->from == NO_HOST && !move->gives_up) ||
-    !place_has_copy (volume, move->from);
+    !place_has_copy (volume, move->from) || move->has_reached_pool;
   bool has_arrived = move->to != NO_HOST && place_has_copy (volume, move->to);
 
   if (has_left)

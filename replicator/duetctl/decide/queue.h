@@ -62,6 +62,7 @@ struct queue_move {
   int from, to;
   bool chooses;  /* it has no "to", and takes the best host when it begins */
   bool gives_up; /* the copy on "from" need not be current */
+  bool has_reached_pool; /* that copy is in the pool that the move names */
   enum rebalance_reason reason;
   unsigned attempts; /* that have begun */
   bool has_failed;   /* and is not tried again */

@@ -59,6 +59,15 @@ left_files_note (const char *name, const struct volume_conf *conf, bool stays)
   return left_files_save (notes);
 }
 
+/* After a move to another pool, the host can have a working copy too. */
+static bool
+has_note (struct left_notes notes, const struct volume_conf *conf)
+{
+  const struct left_note *note = vector_find (notes, key, key_of (conf));
+
+  return note != NULL && strcmp (note->pool, pools_of_volume (conf)) == 0;
+}
+
 bool
 left_files_has (const struct volume_conf *conf)
 {
@@ -66,7 +75,7 @@ left_files_has (const struct volume_conf *conf)
     return false;
   AUTO (left_notes, notes) = left_files_load ();
 
-  return vector_find (notes, key, key_of (conf)) != NULL;
+  return has_note (notes, conf);
 }
 
 bool
@@ -84,6 +93,6 @@ left_files_blocks (const char *name, const struct volume_conf *conf)
   AUTO (left_notes, notes) = left_files_load ();
   CLEANUP_FREE char *file = volume_file (name, conf);
 
-  return vector_find (notes, key, key_of (conf)) != NULL ||
+  return has_note (notes, conf) ||
     (file != NULL && left_files_names (notes, file));
 }

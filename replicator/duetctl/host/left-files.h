@@ -32,7 +32,7 @@ bool left_files_save (struct left_notes notes);
 /* Notes the copy of the volume NAME, or updates its note. */
 bool left_files_note (const char *name, const struct volume_conf *conf,
                       bool stays);
-/* Has the volume of CONF a note?  CONF may be NULL. */
+/* Has the volume of CONF a note for its pool?  CONF may be NULL. */
 bool left_files_has (const struct volume_conf *conf);
 /* Is FILE the data file of one of the NOTES? */
 bool left_files_names (struct left_notes notes, const char *file);

@@ -411,9 +411,12 @@ pool_prepare_unit (const char *volume)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   const char *pool = pools_of_volume (conf);
 
-  return strcmp (pool, POOL_DEFAULT) == 0
-    ? pool_check_mounted (conf, pool) && pool_guard_default_if_mounted ()
-    : pool_prepare_folder (conf, pool) && pool_guard_named (volume, conf);
+  if (strcmp (pool, POOL_DEFAULT) != 0)
+    return pool_prepare_folder (conf, pool) && pool_guard_named (volume, conf);
+  /* The volume may have left a named pool. */
+  if (files_exists (files_text (DROP_IN, volume)))
+    pool_remove_from_unit (volume);
+  return pool_check_mounted (conf, pool) && pool_guard_default_if_mounted ();
 }
 
 void

@@ -37,7 +37,8 @@ SCHEMA_VECTOR (cluster_hosts, MAP, cluster_host);
 SCHEMA_STRUCT (cluster_next, OBJECT, FIELD_EXISTS (exists),
                FIELD (owner, "owner", ALWAYS), FIELD (from, "from", ALWAYS),
                FIELD (to, "to", ALWAYS), FIELD (serial, "serial", ALWAYS),
-               FIELD (stays_in_room, "stays_in_room"), FIELD_UNKNOWN (unknown));
+               FIELD (pool, "pool"), FIELD (stays_in_room, "stays_in_room"),
+               FIELD_UNKNOWN (unknown));
 #undef SELF
 
 #define SELF cluster_keeper
@@ -60,7 +61,8 @@ SCHEMA_STRUCT (cluster_entry, OBJECT, FIELD_KEY (key), FIELD_EXISTS (exists),
                FIELD (number, "number", KNOWN_IF (has_number)),
                FIELD (serial, "serial", ALWAYS),
                FIELD_OF (counts, hosts, "hosts", ALWAYS),
-               FIELD (is_filling, "filling"), FIELD (filling_bytes, "bytes"),
+               FIELD_OF (pairs, pools, "pools"), FIELD (is_filling, "filling"),
+               FIELD (filling_bytes, "bytes"),
                FIELD (stays_in_room, "stays_in_room"),
                FIELD (first_size, "first_size"),
                FIELD (id, "id", KNOWN_IF (has_id)), FIELD (filled, "filled"),
@@ -83,10 +85,11 @@ SCHEMA_STRUCT (cluster_etcd_move, OBJECT, FIELD_EXISTS (exists),
 #define SELF queued_move
 SCHEMA_STRUCT (queued_move, OBJECT, FIELD (number, "number", ALWAYS),
                FIELD (key, "key", ALWAYS), FIELD (from, "from", ALWAYS),
-               FIELD (to, "to", ALWAYS), FIELD (bytes, "bytes", ALWAYS),
-               FIELD (reason, "reason", ALWAYS), FIELD (gives_up, "gives_up"),
-               FIELD (has_failed, "failed"), FIELD (runner, "runner"),
-               FIELD (retry_s, "retry_s"), FIELD_ADVICE (advice, "advice"),
+               FIELD (to, "to", ALWAYS), FIELD (pool, "pool"),
+               FIELD (bytes, "bytes", ALWAYS), FIELD (reason, "reason", ALWAYS),
+               FIELD (gives_up, "gives_up"), FIELD (has_failed, "failed"),
+               FIELD (runner, "runner"), FIELD (retry_s, "retry_s"),
+               FIELD_ADVICE (advice, "advice"),
                FIELD (attempts, "attempts", KNOWN_IF (was_claimed)),
                FIELD (error, "error", KNOWN_IF (was_claimed)),
                FIELD (began_s, "began_s", KNOWN_IF (was_claimed)),
@@ -207,6 +210,25 @@ cluster_record_has_key (struct counts list, const char *key)
   return vector_find (list, key, key) != NULL;
 }
 
+const char *
+cluster_record_pool_on (const struct cluster_entry *entry, const char *host)
+{
+  const char *pool = lists_get (entry->pools, host);
+
+  return pool != NULL && entry_has_host (entry, host) ? pool : entry->pool;
+}
+
+const char *
+cluster_record_find_outside (const struct cluster_entry *entry,
+                             const char *pool, const char *except)
+{
+  vector_foreach (host, entry->hosts)
+    if (strcmp (host->key, except) != 0 &&
+        strcmp (cluster_record_pool_on (entry, host->key), pool) != 0)
+      return host->key;
+  return "";
+}
+
 /* --------------------------------------------------------------------- jobs */
 
 struct cluster_job *
@@ -253,6 +275,17 @@ cluster_record_has_moves (const struct cluster_record *record)
     if (job->moves.count > 0)
       return true;
   return false;
+}
+
+const char *
+cluster_record_wanted_pool (const struct cluster_record *record,
+                            const char *key)
+{
+  vector_foreach (job, record->jobs)
+    vector_foreach (move, job->moves)
+      if (move->pool[0] != '\0' && strcmp (move->key, key) == 0)
+        return move->pool;
+  return "";
 }
 
 bool

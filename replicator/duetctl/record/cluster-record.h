@@ -11,6 +11,7 @@
 
 #include "base/lists.h"
 #include "conf/conf.h"
+#include "conf/pools.h"
 #include "duetctl/decide/queue.h"
 #include "health/advice.h"
 
@@ -47,7 +48,8 @@ struct cluster_next {
   bool exists;
   char owner[ID_TEXT], from[ID_TEXT], to[ID_TEXT];
   uint64_t serial;
-  bool stays_in_room; /* for the entry, afterwards */
+  char pool[POOL_NAME]; /* of the new copy; "": that of the entry */
+  bool stays_in_room;   /* for the entry, afterwards */
   const char *unknown;
 };
 
@@ -81,6 +83,7 @@ struct cluster_entry {
   uint64_t number;  /* of its ports */
   bool has_number;
   struct counts hosts; /* the serial at which each one got its copy */
+  struct pairs pools;  /* of a host whose copy is not in the volume's pool */
   uint64_t serial, evicts;
   uint64_t filled; /* the revision at which its newest copy was complete */
   uint64_t first_size, filling_bytes;
@@ -104,10 +107,11 @@ struct cluster_etcd_move {
   const char *unknown;
 };
 
-/* A copy of the volume KEY goes to another host.  See struct queue_move. */
+/* A copy of the volume KEY changes its place.  See struct queue_move. */
 struct queued_move {
   uint64_t number;                               /* in its job */
   char key[ID_TEXT], from[ID_TEXT], to[ID_TEXT]; /* each host may be "" */
+  char pool[POOL_NAME]; /* unless it is "", all copies go there, one by one */
   uint64_t bytes;
   const char *reason; /* see cluster_record_reason */
   bool gives_up, has_failed;
@@ -211,6 +215,16 @@ bool cluster_record_has_key (struct counts list, const char *key);
 /* 0: the volume is not complete yet. */
 #define entry_id(entry)          strtoull ((entry)->id, NULL, 16)
 
+/* The pool of the copy on HOST.  For any other host, that of the volume. */
+const char *cluster_record_pool_on (const struct cluster_entry *entry,
+                                    const char *host);
+/* The pool of the copy that the begun change fills. */
+#define entry_next_pool(entry) \
+  ((entry)->next.pool[0] != '\0' ? (entry)->next.pool : (entry)->pool)
+/* Returns a host other than EXCEPT whose copy is not in POOL, or "". */
+const char *cluster_record_find_outside (const struct cluster_entry *entry,
+                                         const char *pool, const char *except);
+
 /* These return NULL if RECORD has no such job or move.  The last job of a kind
  * is an open one, or else the newest one.
  */
@@ -223,6 +237,9 @@ struct queued_move *cluster_record_move (const struct cluster_record *record,
                                          uint64_t job, uint64_t number);
 /* Has any job a move that has not ended? */
 bool cluster_record_has_moves (const struct cluster_record *record);
+/* Returns the pool to which a job moves the volume KEY, or "". */
+const char *cluster_record_wanted_pool (const struct cluster_record *record,
+                                        const char *key);
 /* Does a job remove HOST? */
 bool cluster_record_is_leaving (const struct cluster_record *record,
                                 const char *host);

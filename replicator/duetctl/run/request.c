@@ -159,8 +159,9 @@ pid_t
 request_open (const char *via, const struct conf_node *node, enum request_id id,
               struct schema_ref argument, int socket, int errors)
 {
-  const char *const *command = remote_command (via, node,
-                                               request_words (id, argument));
+  const char *const *command = node != NULL
+    ? remote_command (via, node, request_words (id, argument))
+    : encode (id, argument).command;
 
   return command != NULL ? run_start (command, socket, errors) : -1;
 }

@@ -109,7 +109,7 @@ struct request_call request_start (const char *via,
 /* CALL may be zeroed. */
 bool request_end (struct request_call *call, struct schema_ref answer);
 
-/* For WAY_STREAM.  Like run_start. */
+/* For WAY_STREAM.  Like run_start.  NODE is NULL for this host. */
 pid_t request_open (const char *via, const struct conf_node *node,
                     enum request_id id, struct schema_ref argument, int socket,
                     int errors);

@@ -78,6 +78,8 @@ static const struct {
                            "Move the guests of $ to other hosts first", NULL },
   [ADVICE_REBUILD] = { "rebuild", "To replace that copy, run",
                        "duetctl move $" },
+  [ADVICE_MOVE_TO_POOL] = { "move-to-pool", "To complete the move, run",
+                            "duetctl move $" },
   [ADVICE_CANCEL_JOB] = { "cancel-job", "If that job is not wanted, run",
                           "duetctl jobs cancel $" },
   [ADVICE_UPGRADE_ETCD] = { "upgrade-etcd",

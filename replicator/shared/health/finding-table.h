@@ -247,6 +247,9 @@ FINDING (FINDING_HALF_MOVED_KEY, 2, PROBLEM_UNFINISHED, "$1",
          { ADVICE_GIVE_UP, "$2" })
 FINDING (FINDING_NOT_REBUILT, 2, PROBLEM_UNFINISHED, "$1",
          "its second copy is not rebuilt, because $2")
+FINDING (FINDING_TWO_POOLS, 3, PROBLEM_UNFINISHED, "$1",
+         "one copy has moved to the pool $2, but the other one is in $3",
+         { ADVICE_MOVE_TO_POOL, "$1 --pool=$2" })
 FINDING (FINDING_COPY_OF_OTHER_PEER, 2, PROBLEM_UNFINISHED, "$1",
          "the copy on $2 cannot be resynced, because it is from a time when it "
          "had another peer",

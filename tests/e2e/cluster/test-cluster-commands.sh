@@ -337,6 +337,7 @@ try_volumes ()
   run move new --from="${from%,*}"
   expect_status "$([ "$state" = down ] && echo 1 || echo 0)"
   await_idle "$at" new
+  works move new --pool=default
   works rename new renamed
   does "$at" renamed 'read -P 3 0 64k'
   works delete renamed --force --yes
