@@ -8,6 +8,7 @@
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/monitor/all-hosts.h"
+#include "duetctl/monitor/pair-view.h"
 #include "duetctl/host/maintenance.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/task.h"
@@ -140,6 +141,62 @@ list_cluster_hosts (const struct cluster *cluster, const struct world *world)
   return list;
 }
 
+static void
+show_hosts (struct view_hosts list, bool has_rooms, bool is_cluster)
+{
+  AUTO (table, table) = table_new (
+    files_text ("HOST,%s,STATE,%s,RELEASE", has_rooms ? "ROOM" : "",
+                is_cluster ? "COPIES,ETCD" : ","));
+
+  vector_foreach (host, list) {
+    const char *copies = host->has_copies
+      ? files_text ("%" PRIu64, host->copies)
+      : "?";
+    const char *etcd = !host->knows_member ? "?"
+      : host->is_member                    ? "member"
+                                           : "-";
+
+    table_add_row (&table,
+                   WORDS (host->name, world_has_room (host) ? host->room : "",
+                          host->state, is_cluster ? copies : "",
+                          is_cluster ? etcd : "",
+                          format_or_dash (host->version)));
+  }
+  table_print (stdout, table, "lllrll", 0);
+}
+
+static int
+show_pair (const struct command_line *line)
+{
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
+  CLEANUP_VOLUMES struct volumes volumes = {};
+  AUTO (view_hosts, list) = {};
+
+  overview.sources.pair = conf_files_read_pair ();
+  if (overview.sources.pair == NULL || !volumes_list (&volumes))
+    return EXIT_REFUSED;
+  all_hosts_test (&overview.sources);
+  all_hosts_check (&overview.sources, &volumes);
+  all_hosts_judge (&overview, &volumes,
+                   pair_view_login (overview.sources.pair));
+  for (size_t i = 0; i < overview.world.host_count; i++) {
+    const struct world_host *host = &overview.world.hosts[i];
+    const char *state = host->is_up == FACT_NO ? "away" : "unknown";
+
+    vector_add (
+      &list,
+      (struct world_host){
+        .name = lists_copy_text (host->name),
+        .state = lists_copy_text (host->is_up == FACT_YES ? "up" : state),
+        .version = lists_copy_text (host->version) });
+  }
+  if (commands_needs_text (line, true, AS (view_hosts, &list))) {
+    show_hosts (list, false, false);
+    maintenance_show ();
+  }
+  return EXIT_OK;
+}
+
 int
 run_host (const struct command_line *line)
 {
@@ -148,6 +205,8 @@ run_host (const struct command_line *line)
 
   if (is_given (line, OPTION_SCHEDULED))
     return run_scheduled ();
+  if (!cluster_exists ())
+    return show_pair (line);
   bool is_open = cluster_open (&cluster);
 
   if (!is_open && cluster.etcd == NULL)
@@ -162,20 +221,7 @@ run_host (const struct command_line *line)
 
   if (!commands_needs_text (line, true, AS (view_hosts, &list)))
     return EXIT_OK;
-  AUTO (table, table) = table_new (
-    files_text ("HOST,%s,STATE,COPIES,ETCD,RELEASE",
-                cluster.record.rooms.count > 0 ? "ROOM" : ""));
-
-  vector_foreach (host, list)
-    table_add_row (
-      &table,
-      WORDS (host->name, world_has_room (host) ? host->room : "", host->state,
-             host->has_copies ? files_text ("%" PRIu64, host->copies) : "?",
-             !host->knows_member ? "?"
-               : host->is_member ? "member"
-                                 : "-",
-             format_or_dash (host->version)));
-  table_print (stdout, table, "lllrll", 0);
+  show_hosts (list, cluster.record.rooms.count > 0, true);
   maintenance_print (&cluster.record.maintenance);
   return is_open ? EXIT_OK : EXIT_UNREACHABLE;
 }

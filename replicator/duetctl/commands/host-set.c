@@ -47,7 +47,14 @@ store_rooms (struct cluster *cluster, void *argument)
   }
   if (!host_rooms_check (&cluster->record, setting->names, setting->room))
     return false;
+  CLEANUP_FREE char *before = schema_dump (
+    AS (cluster_record, &cluster->record));
+
   host_rooms_set (&cluster->record, rooms);
+  CLEANUP_FREE char *after = schema_dump (
+    AS (cluster_record, &cluster->record));
+
+  outcome_note (strcmp (before, after) != 0);
   return strcmp (setting->room, WORLD_WITNESS_ROOM) != 0 ||
     check_two_hosts (cluster);
 }

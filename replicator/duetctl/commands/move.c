@@ -189,6 +189,7 @@ run_move (const struct command_line *line)
     return fail_with (EXIT_REFUSED, "%s: nothing was changed.", name);
   if (move.pool[0] != '\0' && move.from[0] == '\0') {
     printf ("%s is in the pool %s already.\n", name, move.pool);
+    outcome_note (false);
     return EXIT_OK;
   }
   uint64_t id = queue_edit_add (&cluster, QUEUE_FOR_MOVE,

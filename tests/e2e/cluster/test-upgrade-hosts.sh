@@ -71,4 +71,4 @@ wait "$guest" || fail 'the guest has had an error'
 succeeds beta upgrade --hosts
 ! grep restart "$dir/says" || fail 'a second run has restarted something'
 succeeds gamma host
-said "^alpha .* $("$DUETCTL" --version | cut -d ' ' -f 2)"
+said "^alpha .* $("$DUETCTL" --version | sed 's/.* //')"

@@ -75,6 +75,8 @@ twice set dead=2s --yes
 changes false apply --yes
 changes false finish
 changes false upgrade --hosts
+succeeds alpha host
+said "^beta  *up  *$("$DUETCTL" --version | sed 's/.* //')$"
 changes false host maintenance --stop
 changes false mirror remove offsite --if-exists
 twice witness add delta --yes
@@ -85,6 +87,9 @@ twice pool remove slow --if-exists
 
 twice host add gamma delta --if-not-exists --yes
 twice host remove delta --if-exists --yes
+twice host set alpha --room=east
+changes true host set alpha --room=
 at=gamma
 try_volume --to=alpha,beta
 changes false rebalance --yes
+changes false move next --pool=default
