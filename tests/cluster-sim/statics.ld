@@ -7,9 +7,9 @@ SECTIONS
 {
   statics : {
     statics_start = .;
-    *libduetctl.a:*(EXCLUDE_FILE (*backup.o *copy-files.o *disk.o *node.o
+    *libduetctl.a:*(EXCLUDE_FILE (*save.o *copy-files.o *disk.o *node.o
                                   *sending.o *sums.o *transfer.o *image-pipe.o
-                                  *restore.o) .bss)
+                                  *restore.o *archive-check.o) .bss)
     statics_end = .;
   }
 }

@@ -57,9 +57,11 @@ check_late (struct findings *findings, const struct volumes *volumes,
       if (kind == SCHEDULE_BACKUPS)
         schedules_folder (volumes->list[i].conf, host);
     }
-  if (names != NULL)
-    findings_note (findings, FINDING_SCHEDULE_LATE, schedules_key (kind), here,
-                   names, host[0] != '\0' ? host : here);
+  if (names != NULL && kind == SCHEDULE_SNAPSHOTS)
+    findings_note (findings, FINDING_SNAPSHOTS_LATE, here, names);
+  else if (names != NULL)
+    findings_note (findings, FINDING_BACKUPS_LATE, here, names,
+                   host[0] != '\0' ? host : here);
 }
 
 static void

@@ -60,7 +60,7 @@ existing_check_free (const struct creation *creation)
     complain ("%s is left from a deleted volume of this name on %s.\n"
               "To bring that volume back: duetctl undelete %s\n"
               "To delete its data: duetctl purge %s\n"
-              "If duetctl list --deleted lacks it, move the file away.",
+              "If neither finds the file, move it away.",
               creation->file, host, creation->request->name,
               creation->request->name);
   return false;

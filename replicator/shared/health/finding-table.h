@@ -107,9 +107,12 @@ FINDING (FINDING_POOL_IGNORES_SYNCS, 2, PROBLEM_CONF, "pool $1 on $2",
 
 /* --- The schedules */
 
-FINDING (FINDING_SCHEDULE_LATE, 4, PROBLEM_SCHEDULE, "$1 on $2",
-         "they are overdue for $3.  Run on $4: systemctl status "
-         "duet-$1.timer duet-$1")
+FINDING (FINDING_SNAPSHOTS_LATE, 2, PROBLEM_SCHEDULE, "snapshots on $1",
+         "they are overdue for $2.  Run on $1: systemctl status "
+         "duet-snapshots.timer duet-snapshots")
+FINDING (FINDING_BACKUPS_LATE, 3, PROBLEM_SCHEDULE, "backups on $1",
+         "they are overdue for $2.  Run on $3: systemctl status "
+         "duet-backups.timer duet-backups")
 FINDING (FINDING_GAVE_WAY, 2, PROBLEM_GAVE_WAY, "snapshots on $1",
          "the oldest scheduled snapshots of $2 were deleted, because a pool is "
          "nearly full.  Make room, or keep fewer: duetctl set snapshots=LIST")
