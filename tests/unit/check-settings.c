@@ -94,10 +94,13 @@ is_among (const char *key, const char *list)
 }
 
 /* These refusals name their own remedy, and hold in both files. */
-#define DERIVED     " listen peer placement "
+#define DERIVED " listen peer placement "
 /* duetctl reads these in pair.conf: the tests with hosts use each of them.
  */
-#define FOR_DUETCTL " peer-via rebuild-after pool host-http host-http-expose "
+#define FOR_DUETCTL \
+  " peer-via rebuild-after pool host-http host-http-expose backup-folder "
+/* It reads these in both files. */
+#define SCHEDULES " snapshots backups "
 
 static void
 check_setting (const struct option_table *table,
@@ -123,6 +126,11 @@ check_setting (const struct option_table *table,
   if (is_among (key, DERIVED)) {
     ck_assert_msg (in_pair.refusal[0] != '\0' && in_volume.refusal[0] != '\0',
                    "%s= is accepted", key);
+    return;
+  }
+  if (is_among (key, SCHEDULES)) {
+    ck_assert_msg (in_pair.refusal[0] == '\0' && in_volume.refusal[0] == '\0',
+                   "%s= is refused", key);
     return;
   }
   if (in_pair.refusal[0] != '\0')
