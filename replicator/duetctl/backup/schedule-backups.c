@@ -12,13 +12,6 @@
 /* After a failure, attempts take at most a fifth of the time. */
 enum { PAUSE_S = 15 * 60, PAUSE_FACTOR = 4 };
 
-#define SELF schedule_failure
-static SCHEMA_STRUCT (schedule_failure, OBJECT, FIELD (volume, "volume"),
-                      FIELD (text, "text"), FIELD (time_s, "time"),
-                      FIELD (pause_s, "pause_s"));
-#undef SELF
-SCHEMA_VECTOR (schedule_failures, LIST, schedule_failure);
-
 struct run {
   struct schedule_failures before, now;
 };
@@ -41,8 +34,8 @@ has_world (void)
   return getenv ("DUET_CONF_DIR") == NULL;
 }
 
-struct schedule_failures
-schedule_load_failures (void)
+static struct schedule_failures
+load_failures (void)
 {
   struct schedule_failures failures = {};
 
@@ -286,7 +279,7 @@ bool
 schedule_run_backups (const struct volumes *volumes)
 {
   AUTO (schedule_dues, dues) = schedule_list (volumes, SCHEDULE_BACKUPS);
-  struct run run = { .before = schedule_load_failures () };
+  struct run run = { .before = load_failures () };
 
   complain_collect (true);
   for (size_t i = 0; i < dues.count; i++) {

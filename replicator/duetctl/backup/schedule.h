@@ -97,16 +97,4 @@ bool schedule_drop (const char *volume, const char *what, const char *id);
 bool schedule_run_snapshots (const struct volumes *volumes);
 bool schedule_run_backups (const struct volumes *volumes);
 
-/* Why a backup that is due has failed. */
-struct schedule_failure {
-  const char *volume; /* "": the folder cannot be used */
-  const char *text;
-  uint64_t time_s, pause_s; /* of the attempt, and until the next one */
-};
-
-VECTOR (schedule_failures, struct schedule_failure);
-SCHEMA_DECLARE (schedule_failures);
-
-struct schedule_failures schedule_load_failures (void);
-
 #endif /* DUET_DUETCTL_SCHEDULE_H */

@@ -124,6 +124,9 @@ list_cluster_hosts (const struct cluster *cluster, const struct world *world)
   struct view_hosts list = report_hosts (cluster);
 
   vector_foreach (host, list) {
+    const struct report *report = cluster_report_of (cluster, host->id);
+
+    lists_set_text (&host->version, report->exists ? report->version : NULL);
     host->knows_member = true;
     host->is_member = etcd_hosts_is_member (cluster, host->id);
   }

@@ -377,7 +377,7 @@ host_check (struct world_sources *sources, const struct settings *settings,
   for (size_t i = 0; i < volumes->count; i++)
     check_volume (&search, &volumes->list[i], &sources->volumes.at[i]);
   check_checksums (search.findings, volumes, sources->volumes.at);
-  schedule_check (search.findings, volumes, sources->volumes.at);
+  schedule_check (sources, volumes);
   check_tasks (&search);
   check_record (&search);
   open_logins_add (search.findings);

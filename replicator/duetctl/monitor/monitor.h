@@ -60,9 +60,9 @@ void open_logins_add (struct findings *findings);
 
 /* --------------------------------------------------------- schedule-check.c */
 
-/* Adds what is wrong with the schedules of VOLUMES, which have these ROWS. */
-void schedule_check (struct findings *findings, const struct volumes *volumes,
-                     const struct volume_row *rows);
+/* Adds what is wrong with the schedules of VOLUMES to the SOURCES. */
+void schedule_check (struct world_sources *sources,
+                     const struct volumes *volumes);
 
 /* Notes in the world's file which hosts of WORLD are down. */
 void monitor_save_absences (const struct world *world);

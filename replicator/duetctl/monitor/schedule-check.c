@@ -78,10 +78,11 @@ check_gave_way (struct findings *findings, const struct volume_row *rows,
 }
 
 void
-schedule_check (struct findings *findings, const struct volumes *volumes,
-                const struct volume_row *rows)
+schedule_check (struct world_sources *sources, const struct volumes *volumes)
 {
-  AUTO (schedule_failures, failures) = schedule_load_failures ();
+  const struct schedule_failures failures = sources->backups;
+  const struct volume_row *rows = sources->volumes.at;
+  struct findings *findings = &sources->findings;
 
   vector_foreach (one, failures)
     if (one->volume[0] == '\0')

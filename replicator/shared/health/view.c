@@ -102,3 +102,10 @@ SCHEMA_STRUCT (pair_answer, OBJECT, FIELD_EXISTS (exists),
                FIELD_OF (volume_rows, volumes, "volumes", ALWAYS),
                FIELD_OF (guest_load, load, "load"));
 #undef SELF
+
+#define SELF schedule_failure
+static SCHEMA_STRUCT (schedule_failure, OBJECT, FIELD (volume, "volume"),
+                      FIELD (text, "text"), FIELD (time_s, "time"),
+                      FIELD (pause_s, "pause_s"));
+#undef SELF
+SCHEMA_VECTOR (schedule_failures, LIST, schedule_failure);

@@ -113,4 +113,14 @@ SCHEMA_DECLARE (saved_timer);
 SCHEMA_DECLARE (saved_monitor);
 SCHEMA_DECLARE (pair_answer);
 
+/* Why a backup that is due has failed. */
+struct schedule_failure {
+  const char *volume; /* "": the folder cannot be used */
+  const char *text;
+  uint64_t time_s, pause_s; /* of the attempt, and until the next one */
+};
+
+VECTOR (schedule_failures, struct schedule_failure);
+SCHEMA_DECLARE (schedule_failures);
+
 #endif /* DUET_VIEW_H */

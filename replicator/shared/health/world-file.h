@@ -23,7 +23,7 @@ enum world_part {
   WORLD_ABSENCES,
   WORLD_NOTICES, /* from the commands of all hosts; see duetctl/host/notice.h */
   WORLD_GUESTS,  /* their totals; see duetctl/load/guest-load.h */
-  WORLD_BACKUPS, /* see duetctl/backup/schedule.h */
+  WORLD_BACKUPS, /* struct schedule_failures */
   /* duet-cluster.service saves these, and commands renew the last two. */
   WORLD_VOTERS,    /* see duetctl/cluster/members.c */
   WORLD_ETCD,      /* struct saved_etcd */

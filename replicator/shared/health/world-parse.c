@@ -276,6 +276,7 @@ world_parse_load (struct world_sources *sources)
 {
   struct world_parts parts = {
     .at[WORLD_PROBES] = AS (pool_results, &sources->probes),
+    .at[WORLD_BACKUPS] = AS (schedule_failures, &sources->backups),
     .at[WORLD_ETCD] = AS (saved_etcd, &sources->etcd),
     .at[WORLD_MONITOR] = AS (saved_monitor, &sources->monitor),
     .at[WORLD_ANSWER] = AS (pair_answer, &sources->answer),
@@ -307,6 +308,7 @@ world_parse_free_sources (struct world_sources *sources)
   saved_etcd_clear (&sources->etcd);
   saved_monitor_clear (&sources->monitor);
   pool_results_clear (&sources->probes);
+  schedule_failures_clear (&sources->backups);
   counts_clear (&sources->absences);
   view_notices_clear (&sources->notices);
   pair_answer_clear (&sources->answer);

@@ -16,6 +16,7 @@ struct world_sources {
   struct saved_etcd etcd;
   struct saved_monitor monitor;
   struct pool_results probes;
+  struct schedule_failures backups;
   struct counts absences; /* see world-file.h */
   struct view_notices notices;
   struct pair_answer answer; /* of the other host of a pair */
