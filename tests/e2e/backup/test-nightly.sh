@@ -62,7 +62,18 @@ grep -q '^disk@2030-01-16T.* lacks a file' "$dir/says" ||
 tonight
 is_equal "$newest"
 
-echo 'A backup names a file of this machine'
+echo 'A backup with the right checksum names another file of this machine'
 tonight
-qemu-img rebase -u -f qcow2 -F qcow2 -b "$(find_backups | head -n 1)" "$newest"
+qemu-img rebase -u -f qcow2 -F raw -b /etc/passwd "$newest"
+/usr/bin/python3 - "$newest" << 'END'
+import ctypes, json, sys
+xxh3 = ctypes.CDLL('libxxhash.so.0').XXH3_64bits
+xxh3.restype = ctypes.c_uint64
+image = open(sys.argv[1], 'rb').read()
+with open(sys.argv[1].removesuffix('qcow2') + 'json', 'w') as facts:
+    json.dump({'file_bytes': len(image),
+               'xxh3': f'{xxh3(image, ctypes.c_size_t(len(image))):016x}'},
+              facts)
+END
 ! today restore disk again --from="$target" || fail 'it is restored'
+grep -q 'refers to other files' "$dir/says" || fail "$(cat "$dir/says")"
