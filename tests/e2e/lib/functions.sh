@@ -175,9 +175,11 @@ exec {test_log}>&2
 
 on_exit ()
 {
-  local status=$? p reports
+  local status=$1 p reports
+  # timeout signals the test, and a moment later its whole group.  So the
+  # programs that clean up must ignore the signals too.
+  trap '' TERM HUP INT
   trap - EXIT ERR
-  trap : TERM HUP INT # a signal must not interrupt the cleanup
   set +e
   exec >&"$test_log" 2>&1
   for p in "${first_aid[@]}"; do
@@ -212,8 +214,10 @@ on_exit ()
   fi
   exit "$status"
 }
-trap on_exit EXIT
-trap 'trap : TERM HUP INT; exit 143' TERM HUP INT
+trap 'on_exit $?' EXIT
+# A signal can arrive when the trap for EXIT has just begun.  A plain exit would
+# then skip the cleanup.
+trap 'on_exit 143' TERM HUP INT
 trap 'echo "failed: ${BASH_SOURCE[0]##*/}:$LINENO: $BASH_COMMAND" >&2' ERR
 
 skip ()
