@@ -7,7 +7,7 @@ SOURCES += $(CLUSTER_SIM_SRC)
 CLUSTER_SRC := $(call sources_in,duetctl/cluster) \
   $(wildcard replicator/duetctl/commands/host-*.c)
 CLUSTER_MUTABLE := $(CLUSTER_SRC) replicator/duetctl/change/change.c \
-  replicator/duetctl/apply/new-etcd.c replicator/duetctl/apply/plan.c \
+  replicator/duetctl/apply/new-etcd.c replicator/duetctl/apply/preview.c \
   replicator/duetctl/host/claim.c replicator/duetctl/host/metadata.c \
   replicator/shared/health/node-findings.c
 CLUSTER_SIM := $(BUILD)/cluster-sim

@@ -105,6 +105,8 @@ calm_restarts (struct node *node)
   begin_watching ();
   for (size_t i = 0; i < CONF_NODES; i++)
     command_expect_success (command (hosts[i], "restart %s", name));
+  command_expect_success (
+    command (any_running_host (), "set %s dead=3s --yes", name));
   end_watching ();
 }
 

@@ -3,12 +3,13 @@
  * apply.h: "duetctl apply" makes both hosts match the pair.conf of this host.
  *
  *   load.c         reads pair.conf and the keys
- *   execute.c      the order of its work
+ *   stages.c       the order of its work
  *   edit.c         a new text for pair.conf or VOLUME.conf
  *   survey.c       how one host differs from pair.conf
  *   surveyed.c     the formats of requests, surveys and the task
- *   plan.c         shows these differences, or refuses them
- *   converge.c     the order of the steps for one volume
+ *   preview.c      shows these differences, or refuses them
+ *   match.c        the facts about one volume, for decide/plan.h
+ *   executor.c     takes the steps of that plan, also for restart and upgrade
  *   instances.c    the files of the instances of etcd, on all hosts
  *   new-etcd.c     the volume's key, while the nodes move to another etcd
  *   step.c         carries out one step, on this host or by ssh
@@ -21,6 +22,7 @@
 #define DUET_DUETCTL_APPLY_H
 
 #include "duetctl/change/change.h"
+#include "duetctl/decide/plan.h"
 #include "duetctl/etcd/instance.h"
 #include "duetctl/host/task.h"
 #include "surveyed.h"
@@ -160,6 +162,10 @@ bool survey_changes (const struct surveyed_volume *volume, const char *start);
 bool survey_changes_arbiter (const struct surveyed_volume *volume);
 /* Does the node of this entry need a restart? */
 bool survey_needs_restart (const struct surveyed_volume *volume);
+/* Must the proxy of VOLUME on HOST read its settings or its key again? */
+bool survey_needs_reload (const struct apply *apply,
+                          const struct apply_volume *volume,
+                          const struct apply_host *host);
 /* Does this host have one of the addresses of NODE? */
 bool survey_has_address (const struct conf_node *node);
 /* Returns a client of the etcd in CONF, or NULL with a message in ERROR. */
@@ -174,53 +180,40 @@ char *survey_etcd_problem (const struct volume_conf *conf);
  */
 bool survey_check_etcd (const struct volume_conf *conf);
 
-/* ------------------------------------------------------------------- plan */
+/* ---------------------------------------------------------------- preview */
 
 /* Returns the volumes that the command works on: the id, or "", by name. */
-struct pairs plan_volumes (const struct apply *apply);
+struct pairs preview_volumes (const struct apply *apply);
 /* Can the differences be applied safely?  Returns false after printing an
  * error.
  */
-bool plan_check (const struct apply *apply);
+bool preview_check (const struct apply *apply);
 /* Do the surveys show the same pair.conf and keys on each host?  Returns false
  * after printing an error.
  */
-bool plan_check_same_files (const struct apply *apply);
-/* Does no maintenance depend on a node of VOLUME that has to restart?  Returns
- * false after printing an error.
- */
-bool plan_check_maintenance (const struct apply *apply,
-                             const struct apply_volume *volume);
+bool preview_check_same_files (const struct apply *apply);
 /* The check for another arbiter, before pair.conf can name that arbiter. */
-bool plan_check_connected (const struct apply *apply);
+bool preview_check_connected (const struct apply *apply);
 /* Prints the plan.  Returns false if there is nothing to change. */
-bool plan_show (const struct apply *apply);
+bool preview_show (const struct apply *apply);
 /* Prints who is retired, and what that means.  Returns false if nobody is. */
-bool plan_show_retired (const struct change *change);
+bool preview_show_retired (const struct change *change);
 /* Sets the volumes that have only one copy in NAMES. */
-void plan_add_single_copies (const struct apply *apply, struct flags *names);
+void preview_add_single_copies (const struct apply *apply, struct flags *names);
 
-/* --------------------------------------------------------------- converge */
-
-enum converge_result {
-  CONVERGE_DONE,
-  CONVERGE_DEGRADED, /* the volume has a problem of its own */
-  CONVERGE_FAILED,   /* a step has failed, and may fail for other volumes too */
-};
+/* ------------------------------------------------------------------ match */
 
 /* Can two nodes not connect if they differ in this KEY=VALUE? */
-bool converge_needs_both (const char *setting);
-/* Do the surveys of all volumes leave any work for converge_volume? */
-bool converge_is_needed (const struct apply *apply, const char *name);
-/* Locks the volume NAME, makes it match pair.conf on both hosts, and waits for
- * two copies.  Prints an error unless the result is CONVERGE_DONE.
+bool match_needs_both (const char *setting);
+struct plan_world match_describe (const struct apply *apply,
+                                  const struct apply_volume *volume);
+/* Do the surveys of all volumes leave any work for match_volume? */
+bool match_is_needed (const struct apply *apply, const char *name);
+/* Makes the volume NAME match pair.conf on both hosts, and waits for two
+ * copies.  Returns false after printing an error.  Sets *STOPS_JOB if that
+ * error may occur for other volumes too.
  */
-enum converge_result converge_volume (struct apply *apply, const char *name);
-/* Must both nodes of a volume stop, because the old and the new settings cannot
- * connect?
- */
-bool converge_stops_both (const struct apply *apply,
-                          const struct apply_volume *volume);
+bool match_volume (struct apply *apply, const char *name, bool *stops_job);
 
 /* -------------------------------------------------------------- instances */
 

@@ -135,7 +135,7 @@ ask_here (const struct step_request *request)
 }
 
 /* A node of a cluster must not start while its host sets the files aside.  On
- * the command's own host, converge_volume has the volume's lock.
+ * the command's own host, the executor has the volume's lock.
  */
 static struct surveyed_host
 answer_other_host (const struct step_request *request)

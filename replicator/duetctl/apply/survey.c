@@ -624,6 +624,26 @@ survey_needs_restart (const struct surveyed_volume *volume)
 }
 
 bool
+survey_needs_reload (const struct apply *apply,
+                     const struct apply_volume *volume,
+                     const struct apply_host *host)
+{
+  struct flags proxies = host->survey.proxies;
+
+  for (int node = 0; node < CONF_NODES; node++) {
+    const struct surveyed_volume *entry = volume->entries[node];
+
+    if (volume->hosts[node] == host &&
+        (entry->proxy.count > 0 ||
+         (entry->has_old_keys && apply->key_name == NULL)))
+      return true;
+  }
+  return flags_is_set (proxies, volume->name) ||
+    (vector_find (proxies, key, volume->name) != NULL &&
+     apply->key_name == NULL && volume->entries[0]->has_old_keys);
+}
+
+bool
 survey_changes (const struct surveyed_volume *volume, const char *start)
 {
   vector_foreach (setting, volume->node)

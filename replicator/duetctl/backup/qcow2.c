@@ -244,7 +244,7 @@ read_bitmap (const char *path, const char *name, bool *is_dirty)
   if (nbd == NULL)
     return fail_with (false, "%s: %s", path, nbd_get_error ());
 
-  struct plan written = { .size = (uint64_t) nbd_get_size (nbd) };
+  struct read_plan written = { .size = (uint64_t) nbd_get_size (nbd) };
   bool is_read = nbd_reader_make_plan (&written, nbd, PLAN_FLAGGED);
 
   *is_dirty = written.count > 0;

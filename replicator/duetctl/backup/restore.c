@@ -261,7 +261,7 @@ add_part (struct restore *restore, uint64_t offset, uint64_t length,
 
 /* A position in the data extents of one side. */
 struct cursor {
-  struct plan plan;
+  struct read_plan plan;
   size_t next; /* the first extent that ends after the position */
 };
 

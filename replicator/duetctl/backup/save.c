@@ -54,7 +54,7 @@ struct backup {
   uint64_t base_size;
   struct snapshot_source source;
   struct nbd_handle *image;
-  struct plan plan;
+  struct read_plan plan;
   uint64_t done; /* how many bytes of the plan were copied */
   uint64_t began_ms, shown_ms, copied, checkpoint;
 };
@@ -179,7 +179,7 @@ save_progress (struct backup *backup, uint64_t offset)
 
 /* Only the backup's own plan counts as progress. */
 static bool
-copy_plan (struct backup *backup, const struct plan *plan)
+copy_plan (struct backup *backup, const struct read_plan *plan)
 {
   for (size_t i = 0; i < plan->count; i++) {
     const struct extent *extent = &plan->list[i];
@@ -203,7 +203,7 @@ copy_plan (struct backup *backup, const struct plan *plan)
 static bool
 copy_again (struct backup *backup, uint64_t from)
 {
-  struct plan written = { .size = backup->plan.size };
+  struct read_plan written = { .size = backup->plan.size };
   bool copied = nbd_reader_make_plan (&written, backup->image, PLAN_FLAGGED);
 
   nbd_reader_clip_plan (&written, from);
@@ -281,8 +281,8 @@ read_extent (struct nbd_handle *image, struct extent extent, XXH3_state_t *hash)
 static bool
 has_zeros (struct nbd_handle *image, struct extent extent)
 {
-  struct plan data = { .begin = extent.offset,
-                       .size = extent.offset + extent.length };
+  struct read_plan data = { .begin = extent.offset,
+                            .size = extent.offset + extent.length };
   bool is_good = nbd_reader_make_plan (&data, image, PLAN_DATA);
 
   for (size_t i = 0; i < data.count && is_good; i++)
@@ -393,7 +393,7 @@ find_base (struct backup *backup)
  * volume has grown, the holes of the added part are not written.
  */
 static void
-skip_added_holes (struct plan *plan, uint64_t base_size)
+skip_added_holes (struct read_plan *plan, uint64_t base_size)
 {
   size_t remaining = 0;
 

@@ -172,7 +172,8 @@ static bool
 record_of_pair (struct apply *apply, struct cluster_record *record)
 {
   bool is_surveyed = step_survey (apply, NULL);
-  AUTO (pairs, names) = is_surveyed ? plan_volumes (apply) : (struct pairs){};
+  AUTO (pairs, names) = is_surveyed ? preview_volumes (apply)
+                                    : (struct pairs){};
 
   apply_foreach (host, apply)
     vector_foreach (volume, host->survey.volumes)

@@ -148,7 +148,8 @@ delete_in_cluster (struct cluster *cluster, struct work *work,
   if ((!request->confirmed && !confirm_deletion (work)) ||
       !delete_check_clients (request, clients))
     return fail_with (false, "%s: nothing was changed.", request->name);
-  struct notice notice = { JOB_DELETE, request->name, request->peer_via };
+  struct notice notice = { JOB_DELETE, request->name,
+                           .via = request->peer_via };
 
   work->erases = request->data;
   notice_begin (&notice);

@@ -30,13 +30,13 @@ apply_preview (struct apply *apply, const struct command_line *line)
   if (has_new_addresses (apply) &&
       !change_check_ports (apply->change, apply->pair, PORTS_S))
     return EXIT_REFUSED;
-  any = plan_show_retired (apply->change);
-  any |= plan_show (apply);
+  any = preview_show_retired (apply->change);
+  any |= preview_show (apply);
   apply->has_empty_plan = !any && apply->hosts[0].survey.files.count == 0;
   if (any && !is_given (line, OPTION_YES) &&
       !terminal_agree ("Apply this plan?"))
     return EXIT_REFUSED;
-  plan_add_single_copies (apply, &apply->confirmed);
+  preview_add_single_copies (apply, &apply->confirmed);
   return EXIT_OK;
 }
 

@@ -291,7 +291,7 @@ show_plan (const struct addition *addition)
       : "  run etcd on three hosts, in place of a witness\n"
         "  restart the nodes of one volume at a time; its clients wait\n"
         "  from then on, rebuild a copy that has been lost for a while\n");
-  plan_show (&setup->apply);
+  preview_show (&setup->apply);
   return true;
 }
 

@@ -473,7 +473,7 @@ show_plan (struct removal *removal, const struct cluster_record *record)
     show_rebuilds (removal, record);
   else if (removal->needs_moves && !show_moves (removal))
     return false;
-  plan_show_retired (removal->apply.change);
+  preview_show_retired (removal->apply.change);
   if (removal->apply.change->request.accepts_moved)
     printf ("  use the new addresses in pair.conf\n");
   printf (

@@ -69,7 +69,7 @@ check_setting (const char *volume, const char *setting)
   /* A host without a copy does not get the line, but runs a proxy. */
   if (volume != NULL &&
       ((line.table != &node_table && line.option->check != schedules_check) ||
-       !inherit_is_inherited (key) || converge_needs_both (setting)))
+       !inherit_is_inherited (key) || match_needs_both (setting)))
     return fail_with (false,
                       "set: %s= cannot change for one volume while it runs.  "
                       "To change it for all, leave out the volume.",

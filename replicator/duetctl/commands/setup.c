@@ -231,8 +231,8 @@ show_volumes (struct setup *setup)
 
   if (self->copy_count > 0 && other->copy_count > 0 &&
       !pair_text_is_new (setup->pair) && !setup->apply.hosts[1].is_bare) {
-    plan_show (&setup->apply);
-    plan_add_single_copies (&setup->apply, &setup->confirmed);
+    preview_show (&setup->apply);
+    preview_add_single_copies (&setup->apply, &setup->confirmed);
     return;
   }
   confirm_missing_copies (setup);
@@ -266,7 +266,7 @@ show_plan (struct setup *setup)
   else
     printf ("The plan for %s and %s:\n", setup->hosts[0].name,
             setup->hosts[1].name);
-  plan_show_retired (&setup->change);
+  preview_show_retired (&setup->change);
   for (size_t i = 1; i < setup->host_count; i++)
     if (setup->hosts[i].missing[0] != '\0')
       printf ("  install duet on %s, in the version of this host\n",

@@ -1,20 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * upgrade.c: restarts the nodes of this machine with the installed version and
- * the present configuration.  A node is only restarted while its peer serves
- * and both copies are in sync, so that clients see no more than a switchover.
- * A claim keeps the same command on another host from taking that peer away.
+ * the present configuration, if decide/plan.h allows that.
  * "duetctl upgrade" continues with the proxies, and with a member of etcd.
  * "duetctl restart" also restarts a node that needs it and serves no client.
  */
+#include "duetctl/apply/executor.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/cluster/etcd-upgrade.h"
 #include "duetctl/commands.h"
-#include "duetctl/host/await.h"
-#include "duetctl/host/claim.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/gate-facts.h"
-#include "duetctl/host/notice.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/running-nodes.h"
 #include "duetctl/host/task.h"
@@ -22,125 +18,86 @@
 #include "duetctl/output/waiting.h"
 #include "version.h"
 
-/* How long to wait for a node to answer and to connect to its peer. */
-enum { START_MS = 60000 };
-
 struct restarts {
   bool is_done;       /* a node was restarted, and is in sync again */
   bool has_lost_node; /* a node was stopped, and has not started again */
 };
 
-/* Returns false after printing an error, which includes NOTE. */
-static bool
-restart_unit (const char *volume, const char *note)
-{
-  if (run_program (WORDS ("systemctl", "restart", NODE_UNIT (volume))) == 0)
-    return true;
-  complain ("%s: systemctl restart duet@%s has failed%s.\n"
-            "journalctl -u duet@%s shows why.",
-            volume, volume, note, volume);
-  return false;
-}
-
-/* Waits until both copies are in sync.  Returns the exit status. */
-static int
-wait_insync (const char *path, const char *volume)
-{
-  AUTO (node_status, node) = AWAIT (.control = path, .is_over = await_in_sync,
-                                    .limit_ms = START_MS,
-                                    .has_progress = await_resync_runs);
-
-  if (!node.state.is_in_sync)
-    return fail_with (EXIT_TIMEOUT, "%s: restarted, but not in sync: %s: %s.",
-                      volume, format_or_dash (node.state_name),
-                      REASON_OF (&node));
-  printf ("%s: runs %s, in sync\n", volume, format_or_dash (node.version));
-  return EXIT_OK;
-}
-
-/* Is the node out of service, so that a restart disturbs no client? */
-static bool
-is_out_of_service (const struct node_state *node)
-{
-  return node->state == STATE_FAILED || node->state == STATE_WAITING ||
-    node->state == STATE_CANDIDATE;
-}
-
-/* Only "duetctl restart" touches a node that is out of service. */
-static bool
-may_restart (const char *volume, const struct volume_conf *conf,
-             const struct node_status *status, bool always)
-{
-  struct node_state node = status->state;
-  struct gate_question question = gate_facts_of_node (GATE_RESTART, &node);
-  AUTO (cluster_record, record) = report_newest_record ();
-
-  gate_facts_add_jobs (&question, conf, &record);
-  question.is_broken = always && is_out_of_service (&node);
-  /* A resync needs a new generation, and no node serves until etcd has it. */
-  question.lacks_etcd &= node.resyncs_after_restart;
-  enum gate_answer answer = gate_ask (&question);
-
-  if (answer == GATE_OPEN)
-    return true;
-  if (!node.is_in_sync)
-    return fail_with (
-      false,
-      "%s: not restarted, because the pair is not in sync: %s: %s.\n"
-      "When it is (duetctl wait insync %s), run this command again.",
-      volume, format_or_dash (status->state_name), REASON_OF (status), volume);
-  if (answer == GATE_NO_ETCD)
-    return fail_with (false,
-                      "%s: not restarted, because the volume would stop until "
-                      "etcd works again.\n%s, and run this command again.",
-                      volume,
-                      cluster_exists ()
-                        ? "Start the hosts that are down, or run duetctl host "
-                          "repair"
-                        : "Repair or replace the witness (duetctl witness)");
-  return fail_with (false, "%s: not restarted, because %s.", volume,
-                    ADVICE_FOR (gate_explain (answer), volume));
-}
-
-static int
-restart_member (const char *path, const char *volume)
-{
-  int status = switchover_insist (path, false);
-
-  if (status != EXIT_OK)
-    return status;
-  printf ("%s: the peer serves; restarting this node\n", volume);
-  fflush (stdout);
-  return restart_unit (volume, "; the peer serves") ? wait_insync (path, volume)
-                                                    : EXIT_REFUSED;
-}
+/* One node of this host.  Its peer is known only from its status. */
+struct own_node {
+  struct executor executor; /* is first, for observe */
+  struct surveyed_volume entry;
+};
 
 /* The hosts of a pair that was set up by hand may have no login. */
 static const char *
-notice_via (const struct volume_conf *conf)
+find_via (const struct volume_conf *conf)
 {
   return cluster_exists () ? volume_via (conf)
                            : conf_value (conf->pair, "peer-via");
 }
 
-/* A node also waits for a moment while another host restarts its peer.  So only
- * a failed one needs no claim.  Renews NODE.  Returns the exit status.
- */
-static int
-claim_node (const char *path, const char *volume, struct node_status *node,
-            int *lock)
+/* Returns false after printing an error. */
+static bool
+can_start (const char *volume, const struct volume_conf *conf)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  if (conf == NULL)
+    return fail_with (
+      false, "%s: not restarted, because its node would not start.", volume);
+  return pool_check_mounted (conf, pools_of_volume (conf)) ||
+    fail_with (false,
+               "%s: not restarted, because its node runs without its pool.  "
+               "Before you mount the pool, see \"Volumes on the system disk\" "
+               "in docs/pools.md.",
+               volume);
+}
+
+static int
+observe (struct executor *executor)
+{
+  struct node_status *node = &((struct own_node *) executor)->entry.status;
+  struct plan_world *world = &executor->world;
+  const char *volume = executor->volume.name;
   int status = EXIT_OK;
 
-  if (conf == NULL || node->state.state == STATE_FAILED)
+  /* The wait for the claim may have been long. */
+  if (!executor->skips_claim) {
+    node_status_clear (node);
+    *node = present_status (executor->control, &status);
+  }
+  if (status != EXIT_OK)
     return status;
-  *lock = claim_take (&(struct claim){ volume, conf->pair, notice_via (conf) });
-  if (*lock == -1)
+  CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
+
+  world->nodes[0].state = node->state;
+  world->nodes[0].is_outdated = world->aim == PLAN_RESTART || node->is_replaced;
+  if (!can_start (volume, conf))
     return EXIT_REFUSED;
-  node_status_clear (node);
-  *node = present_status (path, &status);
-  return status;
+  if (!world->nodes[0].is_outdated)
+    return EXIT_OK;
+  AUTO (cluster_record, record) = report_newest_record ();
+  struct gate_question jobs = {};
+
+  outcome_note (true);
+  gate_facts_add_jobs (&jobs, conf, &record);
+  world->is_moving = jobs.is_moving;
+  world->nodes[1].is_in_maintenance = jobs.other_is_in_maintenance;
+  return units_may_stop_node (volume) ? EXIT_OK : EXIT_REFUSED;
+}
+
+static void
+show_result (const struct executor *executor, const struct node_status *now)
+{
+  const char *volume = executor->volume.name;
+
+  if (!executor->past.has_restarted[0])
+    printf ("%s: runs the installed version, %s\n", volume,
+            format_or_dash (now->version));
+  else if (executor->world.nodes[0].state.is_in_sync)
+    printf ("%s: runs %s, in sync\n", volume, format_or_dash (now->version));
+  else
+    printf ("%s: served no client; restarted (see duetctl status %s)\n", volume,
+            volume);
 }
 
 static int
@@ -148,49 +105,37 @@ upgrade_node (const char *path, const char *volume, bool always,
               struct restarts *restarts)
 {
   int status;
-  AUTO (node_status, node) = ask_for_status (path, &status);
-  CLEANUP_CLOSE int lock = -1;
+  struct own_node own = { .entry.status = ask_for_status (path, &status) };
+  const struct node_status *node = &own.entry.status;
 
-  waiting_set_step ("restarting the node of %s", volume);
-  if (node.exists && (always || node.is_replaced))
-    status = claim_node (path, volume, &node, &lock);
-  if (!node.exists || status != EXIT_OK)
+  if (!node->exists)
     return status;
-  CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  CLEANUP_FREE char *control = format_text ("%s", path);
+  struct apply here = { .host_count = 1,
+                        .peer_via = conf != NULL ? find_via (conf) : NULL };
 
-  if (conf == NULL)
-    return fail_with (EXIT_REFUSED,
-                      "%s: not restarted, because its node would not start.",
-                      volume);
-  if (!pool_check_mounted (conf, pools_of_volume (conf)))
-    return fail_with (EXIT_REFUSED,
-                      "%s: not restarted, because its node runs without its "
-                      "pool.  Before you mount the pool, see "
-                      "\"Volumes on the system disk\" in docs/pools.md.",
-                      volume);
-  outcome_note (always || node.is_replaced);
-  if (!always && !node.is_replaced)
-    printf ("%s: runs the installed version, %s\n", volume,
-            format_or_dash (node.version));
-  else if (!units_may_stop_node (volume) ||
-           !may_restart (volume, conf, &node, always))
-    status = EXIT_REFUSED;
-  else if (node.state.is_in_sync) {
-    struct notice notice = { JOB_RESTART, volume, notice_via (conf) };
+  own.executor = (struct executor){
+    .apply = &here,
+    .volume = { volume, { here.hosts }, { &own.entry } },
+    .claimed_from = conf != NULL ? conf->pair : NULL,
+    /* A node also waits for a moment while another host restarts its peer. */
+    .skips_claim = conf == NULL || node->state.state == STATE_FAILED ||
+      !(always || node->is_replaced),
+    .observe = observe,
+    .world = { always ? PLAN_RESTART : PLAN_UPGRADE,
+               .is_cluster = cluster_exists () },
+    .control = control,
+  };
+  waiting_set_step ("restarting the node of %s", volume);
+  status = executor_run (&own.executor);
+  AUTO (node_status, now) = ask_status_quietly (path);
 
-    notice_begin (&notice);
-    status = restart_member (path, volume);
-    notice_end (&notice, status == EXIT_OK);
-    restarts->is_done = status == EXIT_OK;
-  }
-  else if (restart_unit (volume, ""))
-    printf ("%s: served no client; restarted (see duetctl status %s)\n", volume,
-            volume);
-  else
-    status = EXIT_REFUSED;
-  AUTO (node_status, after) = status != EXIT_OK ? ask_status_quietly (path)
-                                                : node_status_none ();
-  restarts->has_lost_node = status != EXIT_OK && !after.exists;
+  if (status == EXIT_OK)
+    show_result (&own.executor, &now);
+  restarts->is_done |= status == EXIT_OK && own.executor.past.waits > 0;
+  restarts->has_lost_node = own.executor.stops_job && !now.exists;
+  node_status_clear (&own.entry.status);
   return status;
 }
 

@@ -70,7 +70,7 @@ preview (struct change *change)
     return instance_use (apply, is_same ? &current : NULL)
       ? apply_preview (apply, apply->line)
       : EXIT_REFUSED;
-  if (!step_survey (apply, NULL) || !plan_check_connected (apply))
+  if (!step_survey (apply, NULL) || !preview_check_connected (apply))
     return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
   printf (
     "%s becomes the witness.  Clients wait while the nodes of each volume "
@@ -92,7 +92,7 @@ preview_rest (struct apply *apply)
   int status = apply_check (apply);
   AUTO (flags, single) = {};
 
-  plan_add_single_copies (apply, &single);
+  preview_add_single_copies (apply, &single);
   bool asks = single.count > 0;
 
   for (size_t i = 1; i < facts->count; i++)

@@ -28,6 +28,29 @@ static const unsigned obstacles_of[] = {
   [GATE_CLEAR] = COPIES | BIT (GATE_IN_USE) | BIT (GATE_STILL_RECORDED),
 };
 
+struct gate_question
+gate_facts_of_node (enum gate_step step, const struct node_state *node)
+{
+  struct gate_question question = {
+    .step = step,
+    .own = GATE_UNKNOWN,
+    .other = GATE_UNKNOWN,
+    .lacks_etcd = node->lacks_etcd || node->has_read_only_etcd,
+  };
+
+  if (node->is_in_sync)
+    question.own = question.other = GATE_CURRENT;
+  else if (node->is_in_charge) {
+    question.own = GATE_CURRENT;
+    question.other = GATE_OUTDATED;
+  }
+  else if (node->peer_is_in_charge) {
+    question.own = GATE_OUTDATED;
+    question.other = GATE_CURRENT;
+  }
+  return question;
+}
+
 /* A broken copy serves nobody, so it may be away for a while.  But its disk may
  * hold the last of the data, so it must not be given up without evidence.
  */

@@ -11,11 +11,13 @@
 
 #include <stddef.h>
 
+#include "health/node-state.h"
+
 enum { GATE_MEMBERS = 8 };
 
 enum gate_step {
   /* The copy returns. */
-  GATE_RESTART,     /* restart, upgrade */
+  GATE_RESTART,     /* restart, upgrade, apply: see plan.h */
   GATE_MAINTENANCE, /* host maintenance */
   GATE_RELEASE,     /* the end of a maintenance: any host may go next */
   /* The volume continues without the copy. */
@@ -80,6 +82,10 @@ enum gate_answer {
   GATE_STILL_RECORDED,
   GATE_ANSWERS
 };
+
+/* Returns what NODE knows about the two copies, and about etcd. */
+struct gate_question gate_facts_of_node (enum gate_step step,
+                                         const struct node_state *node);
 
 enum gate_answer gate_ask (const struct gate_question *question);
 #define GATE_ASK(...) gate_ask (&(struct gate_question){ __VA_ARGS__ })

@@ -4,29 +4,6 @@
  */
 #include "gate-facts.h"
 
-struct gate_question
-gate_facts_of_node (enum gate_step step, const struct node_state *node)
-{
-  struct gate_question question = {
-    .step = step,
-    .own = GATE_UNKNOWN,
-    .other = GATE_UNKNOWN,
-    .lacks_etcd = node->lacks_etcd || node->has_read_only_etcd,
-  };
-
-  if (node->is_in_sync)
-    question.own = question.other = GATE_CURRENT;
-  else if (node->is_in_charge) {
-    question.own = GATE_CURRENT;
-    question.other = GATE_OUTDATED;
-  }
-  else if (node->peer_is_in_charge) {
-    question.own = GATE_OUTDATED;
-    question.other = GATE_CURRENT;
-  }
-  return question;
-}
-
 /* Only the single member of a generation accepts clients. */
 enum gate_answer
 gate_facts_ask_discard (const struct node_state *node)

@@ -8,9 +8,6 @@
 #include "duetctl/decide/gate.h"
 #include "maintenance.h"
 
-/* Returns what NODE knows about the two copies, and about etcd. */
-struct gate_question gate_facts_of_node (enum gate_step step,
-                                         const struct node_state *node);
 /* May NODE give up its copy for that of its peer? */
 enum gate_answer gate_facts_ask_discard (const struct node_state *node);
 /* Adds the moves and the maintenance that concern the volume with CONF.  In a

@@ -271,7 +271,7 @@ nbd_reader_check_snapshot (const struct nbd_reader_backup_options *options)
 /* ----------------------------------------------------------------- plan */
 
 struct answer {
-  struct plan *plan;
+  struct read_plan *plan;
   enum plan_kind kind;
   uint64_t next;
 };
@@ -295,7 +295,7 @@ add_extents (void *opaque, const char *context, uint64_t offset,
              uint32_t *entries, size_t count, int *error)
 {
   struct answer *answer = opaque;
-  struct plan *plan = answer->plan;
+  struct read_plan *plan = answer->plan;
 
   (void) context;
   (void) offset;
@@ -324,7 +324,7 @@ add_extents (void *opaque, const char *context, uint64_t offset,
 }
 
 bool
-nbd_reader_make_plan (struct plan *plan, struct nbd_handle *source,
+nbd_reader_make_plan (struct read_plan *plan, struct nbd_handle *source,
                       enum plan_kind kind)
 {
   struct answer answer = { .plan = plan, .kind = kind, .next = plan->begin };
@@ -342,7 +342,7 @@ nbd_reader_make_plan (struct plan *plan, struct nbd_handle *source,
 }
 
 void
-nbd_reader_clip_plan (struct plan *plan, uint64_t from)
+nbd_reader_clip_plan (struct read_plan *plan, uint64_t from)
 {
   size_t remaining = 0;
 

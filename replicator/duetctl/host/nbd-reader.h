@@ -34,7 +34,7 @@ struct extent {
 };
 
 /* The parts of an export that must be copied. */
-struct plan {
+struct read_plan {
   uint64_t size;  /* size of the volume */
   uint64_t begin; /* data before this offset is not copied */
   struct extent *list;
@@ -70,10 +70,10 @@ enum plan_kind {
 /* Fills PLAN with the extents of SOURCE that KIND selects, from plan->begin to
  * plan->size.  Returns false after printing an error.
  */
-bool nbd_reader_make_plan (struct plan *plan, struct nbd_handle *source,
+bool nbd_reader_make_plan (struct read_plan *plan, struct nbd_handle *source,
                            enum plan_kind kind);
 /* Removes everything before FROM from the plan. */
-void nbd_reader_clip_plan (struct plan *plan, uint64_t from);
+void nbd_reader_clip_plan (struct read_plan *plan, uint64_t from);
 
 /* Without --from, fills options->from with the URIs of the nodes.  They come
  * from the configuration of VOLUME, or from the status of the node on SOCKET.

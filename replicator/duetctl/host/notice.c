@@ -78,10 +78,11 @@ tell (const struct notice *notice, const char *state)
   if (pair == NULL || getenv ("DUET_CONF_DIR") != NULL ||
       conf_this_node (pair, here) == -1)
     return;
+  const char *host = notice->host != NULL ? notice->host : here;
   const struct request request = { .state = state,
                                    .kind = world_job_name (notice->kind),
                                    .volume = notice->volume,
-                                   .host = notice->kind == JOB_RESTART ? here
+                                   .host = notice->kind == JOB_RESTART ? host
                                                                        : "" };
 
   complain_silence (true);

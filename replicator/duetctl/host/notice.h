@@ -16,7 +16,8 @@
 struct notice {
   enum job_kind kind;
   const char *volume;
-  const char *via; /* NULL: only this host is told */
+  const char *via;  /* NULL: only this host is told */
+  const char *host; /* of the restarted node; NULL: this one */
 };
 
 /* These print no error.  A notice that is not ended expires after a minute. */

@@ -120,11 +120,11 @@ uint64_t mirror_next_change (const struct byte_ranges *changes, uint64_t at,
 /* Replaces PLAN by one for the range from BEGIN to END.  If NBD is an export of
  * changes, CHANGES comes from mirror_changes.  With NULL, all data is planned.
  */
-bool mirror_plan (struct plan *plan, struct nbd_handle *nbd,
+bool mirror_plan (struct read_plan *plan, struct nbd_handle *nbd,
                   const struct byte_ranges *changes, uint64_t begin,
                   uint64_t end);
 /* Returns the first planned range from AT on.  At the end, its length is 0. */
-struct extent mirror_next_extent (const struct plan *plan, uint64_t at);
+struct extent mirror_next_extent (const struct read_plan *plan, uint64_t at);
 /* Reads the id of VOLUME, also if no node runs.  Returns "" if that fails. */
 #define mirror_id_of(volume) mirror_read_id (volume, (char[ID_TEXT]){ "" })
 const char *mirror_read_id (const char *volume, char id[ID_TEXT]);

@@ -132,11 +132,11 @@ mirror_next_change (const struct byte_ranges *changes, uint64_t at,
 }
 
 bool
-mirror_plan (struct plan *plan, struct nbd_handle *nbd,
+mirror_plan (struct read_plan *plan, struct nbd_handle *nbd,
              const struct byte_ranges *changes, uint64_t begin, uint64_t end)
 {
   free (plan->list);
-  *plan = (struct plan){ .size = least (begin, end) };
+  *plan = (struct read_plan){ .size = least (begin, end) };
   while (plan->size < end) {
     plan->begin = mirror_next_change (changes, plan->size, end);
     plan->size = least (end, plan->begin + MIRROR_WINDOW);
@@ -149,7 +149,7 @@ mirror_plan (struct plan *plan, struct nbd_handle *nbd,
 }
 
 struct extent
-mirror_next_extent (const struct plan *plan, uint64_t at)
+mirror_next_extent (const struct read_plan *plan, uint64_t at)
 {
   struct extent next = { .offset = plan->size, .zero = true };
 

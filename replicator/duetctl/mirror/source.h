@@ -98,7 +98,7 @@ struct sending {
   /* While this connection is open, the timer cannot release the snapshot. */
   struct snapshot_source source;
   uint64_t size;
-  struct plan plan;
+  struct read_plan plan;
   struct progress progress;
 };
 

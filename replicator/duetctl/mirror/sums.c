@@ -62,7 +62,7 @@ add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
             const struct byte_ranges *changes, uint64_t until_ms)
 {
   uint64_t size = (uint64_t) nbd_get_size (new);
-  struct plan plan = { .list = NULL };
+  struct read_plan plan = { .list = NULL };
   uint64_t begin = mirror_next_change (changes, sum->offset, size);
   bool read = mirror_plan (&plan, new, changes, begin,
                            least (size, begin + MIRROR_WINDOW));

@@ -33,7 +33,7 @@ struct transfer {
   bool shrinks;
   uint64_t offset, end; /* what remains of the current segment */
   bool compares;
-  struct plan data; /* of this volume, for a comparison */
+  struct read_plan data; /* of this volume, for a comparison */
 };
 
 enum transfer_result { TRANSFER_FAILED, TRANSFER_CONTINUES, TRANSFER_DONE };

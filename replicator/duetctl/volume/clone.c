@@ -113,7 +113,7 @@ copy_extent (struct nbd_handle *from, int to, const struct extent *extent,
 }
 
 static bool
-copy_plan (const struct image *image, const struct plan *plan, int to)
+copy_plan (const struct image *image, const struct read_plan *plan, int to)
 {
   CLEANUP_FREE uint8_t *buffer = malloc (PIECE);
   struct progress progress = { .total_bytes = plan->total,
@@ -129,7 +129,7 @@ copy_plan (const struct image *image, const struct plan *plan, int to)
 bool
 image_copy_remote (const struct image *image, const char *file)
 {
-  struct plan plan = { .size = image->size };
+  struct read_plan plan = { .size = image->size };
   struct extent whole = { .length = image->size };
   CLEANUP_CLOSE int to = open (file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                                0600);
@@ -140,7 +140,8 @@ image_copy_remote (const struct image *image, const char *file)
   /* If the server cannot report which ranges are zero, read the whole image. */
   if (nbd_can_meta_context (image->nbd, LIBNBD_CONTEXT_BASE_ALLOCATION) != 1)
     copied = copy_plan (
-      image, &(struct plan){ .list = &whole, .count = 1, .total = image->size },
+      image,
+      &(struct read_plan){ .list = &whole, .count = 1, .total = image->size },
       to);
   else if (nbd_reader_make_plan (&plan, image->nbd, PLAN_DATA))
     copied = copy_plan (image, &plan, to);

@@ -299,7 +299,7 @@ delete_first (const struct volume_request *request,
   if (answer == PEER_REFUSES || !may_delete (request, &clients))
     return fail_with (status, "%s: nothing was changed.", request->name);
   AUTO (task_deletion, task) = delete_make_task (request, conf, peer);
-  struct notice notice = { JOB_DELETE, request->name, clients.peer_via };
+  struct notice notice = { JOB_DELETE, request->name, .via = clients.peer_via };
 
   notice_begin (&notice);
   if (task.exists &&

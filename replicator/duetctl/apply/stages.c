@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * execute.c: the work of a change (change.h) that ends with a new pair.conf:
+ * stages.c: the work of a change (change.h) that ends with a new pair.conf:
  *
  *   write the task file (task.h)
  *   if the volumes move to another etcd, reserve their keys there
  *   copy pair.conf and the keys to the other host
- *   converge one volume after the other
+ *   make one volume after the other match
  *   with --new-keys, repeat the last two steps for each stage of the keys
  *   for "duetctl witness", remove the previous witness
  *   delete the task file
@@ -24,16 +24,16 @@ choose_volumes (const struct apply *apply, struct pairs all, bool need_work)
   struct strings names = {};
 
   vector_foreach (one, all)
-    if (converge_is_needed (apply, one->key) == need_work)
+    if (match_is_needed (apply, one->key) == need_work)
       lists_add_text (&names, "%s", one->key);
   return names;
 }
 
-/* Converges those of ALL that need work, because each costs a further survey.
+/* Visits only those of ALL that need work, because each costs a survey.
  * Sets *HAS_WORKED if there are any.  Returns false after printing an error.
  */
 static bool
-converge_volumes (struct apply *apply, struct pairs all, bool *has_worked)
+match_volumes (struct apply *apply, struct pairs all, bool *has_worked)
 {
   AUTO (strings, names) = choose_volumes (apply, all, true);
   AUTO (strings, others) = choose_volumes (apply, all, false);
@@ -43,15 +43,14 @@ converge_volumes (struct apply *apply, struct pairs all, bool *has_worked)
   /* An interrupted command may have left their keys reserved. */
   new_etcd_release_each (apply, others);
   vector_foreach (name, names) {
-    enum converge_result result;
+    bool stops_job;
 
     printf ("[%zu/%zu] %s\n", ++number, count, *name);
     fflush (stdout);
     waiting_set_step ("restarting the nodes of %s, or waiting for their sync",
                       *name);
-    result = converge_volume (apply, *name);
-    done += result == CONVERGE_DONE;
-    if (result == CONVERGE_FAILED)
+    done += match_volume (apply, *name, &stops_job);
+    if (stops_job)
       break;
   }
   if (done < count)
@@ -62,13 +61,13 @@ converge_volumes (struct apply *apply, struct pairs all, bool *has_worked)
   return done == count;
 }
 
-/* Stores the shared files, and converges the volumes in NAMES.  Other commands
- * may create or rename volumes meanwhile.  These are converged too, and added
+/* Stores the shared files, and makes the volumes in NAMES match.  Other
+ * commands may create or rename volumes meanwhile.  These follow, and are added
  * to NAMES.  The gate is closed before the call.  While the keys change, it is
  * closed after a successful call too.  Returns false after printing an error.
  */
 static bool
-converge_all (struct apply *apply, struct pairs *names)
+match_all (struct apply *apply, struct pairs *names)
 {
   const struct step_request store = {
     .step = REQ_STORE_FILES,
@@ -86,7 +85,7 @@ converge_all (struct apply *apply, struct pairs *names)
     bool has_worked;
 
     change_allow_volume_commands (apply->change);
-    if (!converge_volumes (apply, next, &has_worked))
+    if (!match_volumes (apply, next, &has_worked))
       return false;
     /* All volumes match, and each later one gets the stored files. */
     if (!has_worked && apply->key_name == NULL && !apply->changes_witness)
@@ -97,7 +96,7 @@ converge_all (struct apply *apply, struct pairs *names)
     apply->peer_is_lost |= status == EXIT_UNREACHABLE;
     if (status != EXIT_OK || !step_survey (apply, NULL))
       return false;
-    AUTO (pairs, present) = plan_volumes (apply);
+    AUTO (pairs, present) = preview_volumes (apply);
 
     pairs_clear (&next);
     vector_foreach (one, present) {
@@ -124,19 +123,19 @@ leave_previous_etcd (struct apply *apply, struct pairs names)
 static int
 carry_out (struct apply *apply)
 {
-  AUTO (pairs, names) = plan_volumes (apply);
-  bool done = new_etcd_reserve (apply, names) && converge_all (apply, &names);
+  AUTO (pairs, names) = preview_volumes (apply);
+  bool done = new_etcd_reserve (apply, names) && match_all (apply, &names);
   const char *stage;
 
   while (done && apply->key_name != NULL &&
          (stage = shared_files_advance_keys (apply)) != NULL) {
     printf ("new keys, stage %s\n", stage);
-    done = converge_all (apply, &names);
+    done = match_all (apply, &names);
   }
   change_allow_volume_commands (apply->change);
   if (done && apply->changes_witness)
     done = leave_previous_etcd (apply, names);
-  AUTO (pairs, present) = plan_volumes (apply);
+  AUTO (pairs, present) = preview_volumes (apply);
   if (done && apply->volume != NULL)
     printf ("%s has the new setting.\n", apply->volume);
   else if (done)
@@ -185,7 +184,7 @@ apply_check (struct apply *apply)
   replace_retired_keys (apply);
   if (step_survey (apply, NULL)) {
     adopt_key_name (apply);
-    if (plan_check (apply))
+    if (preview_check (apply))
       return EXIT_OK;
   }
   return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
@@ -204,7 +203,7 @@ apply_check_no_edits (struct apply *apply)
   file->value = next;
   if (!is_surveyed)
     return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
-  return plan_check_same_files (apply) ? EXIT_OK : EXIT_REFUSED;
+  return preview_check_same_files (apply) ? EXIT_OK : EXIT_REFUSED;
 }
 
 static bool

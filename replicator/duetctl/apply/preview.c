@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * plan.c: shows what "duetctl apply" will change, and refuses changes that are
+ * preview.c: shows what "duetctl apply" will change, and refuses changes that are
  * not safe.  It changes nothing.
  */
 #include "apply.h"
 #include "conf/inherit.h"
-#include "duetctl/host/gate-facts.h"
-#include "duetctl/host/maintenance.h"
 #include "duetctl/run/reach.h"
 
 struct pairs
-plan_volumes (const struct apply *apply)
+preview_volumes (const struct apply *apply)
 {
   struct pairs names = {};
 
@@ -29,9 +27,9 @@ plan_volumes (const struct apply *apply)
 }
 
 void
-plan_add_single_copies (const struct apply *apply, struct flags *names)
+preview_add_single_copies (const struct apply *apply, struct flags *names)
 {
-  AUTO (pairs, all) = plan_volumes (apply);
+  AUTO (pairs, all) = preview_volumes (apply);
 
   vector_foreach (one, all) {
     struct apply_volume volume = survey_find_nodes (apply, one->key);
@@ -101,36 +99,19 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
   return false;
 }
 
-/* A node that is out of sync, or that lacks etcd, protects no volume from the
- * shutdown of its peer.
+/* The other refusals of the plan concern one volume, and the command continues
+ * with the next one.
  */
 static bool
-may_restart (const struct apply_volume *volume, int i)
+check_gate (const struct apply *apply, const struct apply_volume *volume)
 {
-  const struct surveyed_volume *entry = volume->entries[i];
-  struct node_state node = entry->status.state;
+  struct plan_world world = match_describe (apply, volume);
+  struct plan plan = plan_next_steps (&world, &(struct plan_past){});
 
-  if (!survey_needs_restart (entry) || !node.is_in_sync || node.lacks_etcd)
-    return true;
-  AUTO (maintenance, maintenance) = maintenance_load ();
-  enum gate_answer answer = GATE_ASK (
-    GATE_RESTART, .own = GATE_CURRENT, .other = GATE_CURRENT,
-    .other_is_in_maintenance = maintenance_has_host (
-      &maintenance, volume->hosts[1 - i]->node->name));
-
-  return answer == GATE_OPEN ||
+  return plan.refusal != PLAN_GATE_CLOSED ||
     fail_with (false, "%s: its node on %s must restart, but %s.", volume->name,
-               volume->hosts[i]->node->name,
-               ADVICE_FOR (gate_explain (answer), volume->name));
-}
-
-/* An interrupted change may have left hosts with different keys or etcds. */
-bool
-plan_check_maintenance (const struct apply *apply,
-                        const struct apply_volume *volume)
-{
-  return apply->is_repair || apply->change->request.kind == REQUEST_RESUME ||
-    (may_restart (volume, 0) && may_restart (volume, 1));
+               volume->hosts[plan.refused_node]->node->name,
+               ADVICE_FOR (gate_explain (plan.gate), volume->name));
 }
 
 /* In a cluster, a command replaces the task of another host.  duet-finish does
@@ -162,7 +143,7 @@ check_host (const struct apply *apply, const struct apply_host *host)
 }
 
 bool
-plan_check_same_files (const struct apply *apply)
+preview_check_same_files (const struct apply *apply)
 {
   apply_foreach (host, apply)
     if (host->survey.files.count > 0)
@@ -179,7 +160,7 @@ check_setting (const struct apply *apply)
 {
   bool is_found = false;
 
-  if (!plan_check_same_files (apply))
+  if (!preview_check_same_files (apply))
     return false;
   apply_foreach (host, apply) {
     const struct surveyed_volume *entry = survey_volume (&host->survey,
@@ -199,7 +180,7 @@ check_setting (const struct apply *apply)
 }
 
 bool
-plan_check (const struct apply *apply)
+preview_check (const struct apply *apply)
 {
   if (apply->volume != NULL && !check_setting (apply))
     return false;
@@ -213,7 +194,7 @@ plan_check (const struct apply *apply)
         return fail_with (false, "%s on %s: %s", name, host->node->name,
                           entry->refused);
       if (!check_node (apply, &volume, host == volume.hosts[1]) ||
-          !plan_check_maintenance (apply, &volume))
+          !check_gate (apply, &volume))
         return false;
     }
     if (!check_host (apply, host))
@@ -223,9 +204,9 @@ plan_check (const struct apply *apply)
 }
 
 bool
-plan_check_connected (const struct apply *apply)
+preview_check_connected (const struct apply *apply)
 {
-  AUTO (pairs, names) = plan_volumes (apply);
+  AUTO (pairs, names) = preview_volumes (apply);
 
   if (apply->hosts[0].survey.is_applying)
     return true;
@@ -305,13 +286,14 @@ static bool
 show_volume (const struct apply *apply, const char *name)
 {
   struct apply_volume volume = survey_find_nodes (apply, name);
+  struct plan_world world = match_describe (apply, &volume);
   int source = !volume.entries[0]->has_copy;
   bool any = false;
 
   show_own_settings (name, volume.entries[!volume.entries[0]->exists]);
   for (int i = 0; i < CONF_NODES; i++)
     any |= show_steps (volume.hosts[i]->node->name, name, volume.entries[i]);
-  if (converge_stops_both (apply, &volume))
+  if (plan_stops_both (&world))
     printf ("%s: clients wait while both nodes restart\n", name);
   if (!volume.entries[source]->has_copy || volume.entries[1 - source]->has_copy)
     return any;
@@ -341,7 +323,7 @@ keeps_access (const struct change *change)
 }
 
 bool
-plan_show_retired (const struct change *change)
+preview_show_retired (const struct change *change)
 {
   const struct decision *plan = &change->plan;
   bool is_there = false;
@@ -366,9 +348,9 @@ plan_show_retired (const struct change *change)
 }
 
 bool
-plan_show (const struct apply *apply)
+preview_show (const struct apply *apply)
 {
-  AUTO (pairs, names) = plan_volumes (apply);
+  AUTO (pairs, names) = preview_volumes (apply);
   AUTO (flags, single) = {};
   bool any = apply->key_name != NULL;
 
@@ -389,7 +371,7 @@ plan_show (const struct apply *apply)
   }
   vector_foreach (one, names)
     any |= show_volume (apply, one->key);
-  plan_add_single_copies (apply, &single);
+  preview_add_single_copies (apply, &single);
   if (single.count > 0)
     printf ("If a lost copy had newer writes, these writes are lost.\n");
   if (apply->key_name != NULL)
