@@ -98,14 +98,25 @@ can_keep_etcd (const struct apply *apply)
 
 /* --------------------------------------------------------------- the record */
 
+/* A host that stays keeps its other fields, also those of later releases. */
 static void
 list_hosts (const struct apply *apply, struct cluster_hosts *hosts)
 {
   const struct record *record = &apply->change->plan.record;
+  AUTO (cluster_hosts, before) = *hosts;
 
-  cluster_hosts_clear (hosts);
-  for (size_t i = 0; i < record->host_count; i++)
+  *hosts = (struct cluster_hosts){};
+  for (size_t i = 0; i < record->host_count; i++) {
     cluster_record_add_host (hosts, record->hosts[i].id, record->hosts[i].name);
+    struct cluster_host *host = &hosts->at[i];
+    struct cluster_host *known = vector_find (before, id, host->id);
+
+    if (known != NULL) {
+      host->returned = known->returned;
+      host->unknown = known->unknown;
+      known->unknown = NULL;
+    }
+  }
 }
 
 /* "host repair" cancels each removal, but "host remove" leaves the others
