@@ -150,7 +150,7 @@ START_TEST (no_clock_breaks_a_promise)
 
     spans_use_name (&used, name, 2 * interval_s + 300);
     if (lists_has_number (names, name))
-      ck_abort_msg ("the name %s is used twice", mirror_time_text (name));
+      ck_abort_msg ("the name %s is used twice", UTC_OF (name));
     vector_add (&names, name);
     add_state (&history, rules, now_s, name);
     if (!HAS (history, now_s) ||

@@ -110,15 +110,13 @@ lacks_disk (struct schedule_dues dues, const struct volumes *volumes,
   return false;
 }
 
-/* HOST is that of a folder for backups. */
-static bool
-is_this_host (const char *host)
+bool
+schedule_is_folder_host (const struct volume_conf *pair, const char *host)
 {
-  char name[CONF_HOST];
-  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  char here[CONF_HOST];
 
-  conf_this_node (pair != NULL ? pair : &(struct volume_conf){}, name);
-  return names_is_host (name, host);
+  conf_this_node (pair, here);
+  return names_is_host (here, host);
 }
 
 static int
@@ -137,7 +135,7 @@ schedule_list (const struct volumes *volumes, enum schedule_kind kind)
 
   if (kind == SCHEDULE_BACKUPS)
     schedules_folder (pair, host);
-  bool takes_all = host[0] != '\0' && is_this_host (host);
+  bool takes_all = host[0] != '\0' && schedule_is_folder_host (pair, host);
 
   if (dues.count == 0 && !takes_all)
     return dues;

@@ -84,6 +84,8 @@ struct schedule_dues schedule_list_own (const struct volumes *volumes,
  */
 struct schedule_dues schedule_list (const struct volumes *volumes,
                                     enum schedule_kind kind);
+/* Is HOST, from the backup-folder= of PAIR, this host? */
+bool schedule_is_folder_host (const struct volume_conf *pair, const char *host);
 /* Creates the snapshot NAME of all volumes of GROUP at one instant.  Returns
  * false after printing an error.
  */

@@ -5,6 +5,7 @@
  */
 #include "conf/schedules.h"
 #include "duetctl/backup/archive.h"
+#include "duetctl/backup/schedule.h"
 #include "duetctl/commands.h"
 #include "duetctl/output/table.h"
 
@@ -36,7 +37,7 @@ static char *
 find_target (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  char host[CONF_HOST], here[CONF_HOST];
+  char host[CONF_HOST];
   const char *folder = schedules_folder (pair, host);
 
   if (is_given (line, OPTION_FROM))
@@ -45,8 +46,7 @@ find_target (const struct command_line *line)
     return fail_with (NULL,
                       "restore: pair.conf has no backup-folder=.  Give the "
                       "folder with --from=FOLDER.");
-  conf_this_node (pair, here);
-  if (host[0] != '\0' && !names_is_host (here, host))
+  if (host[0] != '\0' && !schedule_is_folder_host (pair, host))
     return fail_with (NULL,
                       "the backups are on %s.  Run the command there, or give "
                       "--from=FOLDER.",

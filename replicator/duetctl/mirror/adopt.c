@@ -17,7 +17,7 @@ adopt_snapshots (const struct mirror *mirror, struct entry *entry,
 
   entry->states = (struct numbers){};
   vector_foreach (one, snapshots) {
-    uint64_t time = mirror_time_of (one->name);
+    uint64_t time = format_read_utc (one->name);
 
     if (time == 0 || lists_has_number (entry->dropped, time))
       continue;
@@ -67,7 +67,7 @@ adopt_states (const struct mirror *mirror, struct entry *entry)
        disk_has (mirror, entry, catalog_newest (entry), DISK_DAMAGED)) ||
       (entry->node[0] != '\0' && strcmp (entry->node, node) != 0) ||
       (!entry->is_writing && catalog_newest (entry) != 0 &&
-       !mirror_is_unchanged (copy, mirror_time_text (catalog_newest (entry)))))
+       !mirror_is_unchanged (copy, UTC_OF (catalog_newest (entry)))))
     entry->segments.count = 0;
   entry_set_text (entry->node, node);
   entry_set_text (entry->copy_id, status.volume_id);

@@ -121,7 +121,7 @@ catalog_warning (const struct mirror *mirror, const struct entry *entry)
       "its guest may have written at the mirror after the return, and only a "
       "held state has these writes.  Save them, and run at the mirror: duetctl "
       "mirror hold %s --undo --volumes=%s --state=%s",
-      mirror->name, entry->copy, mirror_time_text (late));
+      mirror->name, entry->copy, UTC_OF (late));
   if (catalog_newest (entry) > catalog_made (entry) + SLACK_S)
     return lists_copy_text ("the clock of the mirror was set back: check it");
   return catalog_is_mirrored (entry) ? lists_copy_text (entry->warning) : NULL;
@@ -339,7 +339,7 @@ bool
 catalog_add_state (const struct mirror *mirror, const struct entry_list *group,
                    uint64_t time, struct message_snapshots taken)
 {
-  const char *name = mirror_time_text (time);
+  const char *name = UTC_OF (time);
 
   entry_foreach (entry, group)
     vector_add (&entry->dropped, time);

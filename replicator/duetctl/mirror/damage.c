@@ -99,7 +99,7 @@ damage_adopt (const struct mirror *mirror, const struct entry *entry,
   bool has_changed = false;
 
   vector_foreach (one, snapshots) {
-    uint64_t time = mirror_time_of (one->name);
+    uint64_t time = format_read_utc (one->name);
 
     if (!lists_has_number (entry->states, time) ||
         (strcmp (one->state, "kept") == 0 && one->damaged.count == 0))
@@ -146,8 +146,8 @@ damage_warning (const struct mirror *mirror, const struct entry *entry)
   return format_text (
     "%s damaged%s.  Check the disks of the mirror, and see there: duetctl "
     "mirror states %s",
-    count == 1 ? files_text ("the state %s is", mirror_time_text (first))
+    count == 1 ? files_text ("the state %s is", UTC_OF (first))
                : files_text ("%" PRIu64 " states from %s to %s are", count,
-                             mirror_time_text (first), mirror_time_text (last)),
+                             UTC_OF (first), UTC_OF (last)),
     damage_text (ranges, SHOWN_RANGES), mirror->name);
 }

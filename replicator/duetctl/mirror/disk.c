@@ -12,10 +12,10 @@ enum { RESERVE_BYTES = 2 * 1024 * 1024 };
 
 #define data_path(mirror, file) \
   files_text (DATA_FOLDER "/%s" DISK_END "/%s", (mirror)->name, file)
-#define state_path(mirror, entry, time, file)                      \
-  data_path (mirror,                                               \
-             files_text ("%s/%s/%s", folders[file], (entry)->copy, \
-                         mirror_time_text (time)))
+#define state_path(mirror, entry, time, file) \
+  data_path (                                 \
+    mirror,                                   \
+    files_text ("%s/%s/%s", folders[file], (entry)->copy, UTC_OF (time)))
 
 static const char *const folders[DISK_FILES] = { "guests", "sums", "held",
                                                  "damaged" };

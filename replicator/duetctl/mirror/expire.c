@@ -23,7 +23,7 @@ born_s (const struct mirror *mirror, struct entry *entry, uint64_t time,
   uint64_t newest = catalog_newest (entry), run_s = catalog_run_s (mirror);
   uint64_t age_s = is_wrong ? 0 : least (newest - least (time, newest), run_s);
 
-  return *lists_count (&entry->born, mirror_time_text (time), run_s - age_s);
+  return *lists_count (&entry->born, UTC_OF (time), run_s - age_s);
 }
 
 /* Returns the states of ENTRY that RULES keep at RUN_S.  If the rules do not
@@ -96,7 +96,7 @@ note_keeper (const struct entry_list *group, struct entry *keeper,
 {
   vector_foreach (one, chosen) {
     uint64_t time = *one;
-    const char *name = mirror_time_text (time);
+    const char *name = UTC_OF (time);
 
     /* The newest state is chosen only until the next one exists. */
     if (time == catalog_newest (keeper) && one > chosen.at)
@@ -115,7 +115,7 @@ static bool
 is_kept_for_former (const struct mirror *mirror, const struct entry_list *group,
                     const struct entry *entry, uint64_t time)
 {
-  const char *copy = lists_get (entry->kept_for, mirror_time_text (time));
+  const char *copy = lists_get (entry->kept_for, UTC_OF (time));
   const struct entry *keeper = copy != NULL ? catalog_find (mirror, copy, copy)
                                             : NULL;
 
@@ -150,7 +150,7 @@ expire_states (const struct mirror *mirror, const struct entry_list *group)
 
       if (!lists_has_number (kept, time) &&
           !is_kept_for_former (mirror, group, entry, time)) {
-        lists_set (&entry->kept_for, mirror_time_text (time), NULL);
+        lists_set (&entry->kept_for, UTC_OF (time), NULL);
         vector_add (&entry->dropped, time);
         vector_remove (&entry->states, k);
       }
@@ -169,7 +169,7 @@ expire_delete_dropped (const struct mirror *mirror, struct entry *entry)
     snapshots = mirror_snapshots (copy);
   for (size_t i = entry->dropped.count; snapshots.exists && i-- > 0;) {
     uint64_t time = entry->dropped.at[i];
-    const char *name = mirror_time_text (time);
+    const char *name = UTC_OF (time);
 
     if (vector_find (snapshots.items, name, name) == NULL ||
         mirror_snapshot (copy, "delete", name)) {

@@ -71,10 +71,6 @@ void mirror_unlock (struct mirror *mirror);
 /* Does another process wait for the lock that this one holds? */
 bool mirror_is_wanted (const struct mirror *mirror);
 
-/* The name of a state is its time in UTC, such as 2026-03-01T12:00:05Z. */
-#define mirror_time_text(time) UTC_OF (time)
-#define mirror_time_of(text)   format_read_utc (text)
-
 /* ---------------------------------------------------------------- commands */
 
 /* Resume the tasks of "add" and "promote".  Return the exit status. */

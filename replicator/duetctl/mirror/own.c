@@ -22,9 +22,9 @@ time_of (const struct mirror *mirror, const struct snapshot_item *snapshot)
     return 0;
   if (strspn (rest, "0123456789abcdef") == OWN_ID && rest[OWN_ID] == '.')
     rest += OWN_ID + 1;
-  uint64_t time = mirror_time_of (rest);
+  uint64_t time = format_read_utc (rest);
 
-  return strcmp (rest, mirror_time_text (time)) == 0 ? time : 0;
+  return strcmp (rest, UTC_OF (time)) == 0 ? time : 0;
 }
 
 uint64_t

@@ -426,7 +426,7 @@ answer_snapshot (struct source *source, const struct message_request *request)
   const char *name = own_name (source->mirror, time);
   /* own.c must recognize the name. */
   bool done = tidy (source, request->keep) && time != 0 &&
-    mirror_time_of (mirror_time_text (time)) == time &&
+    format_read_utc (UTC_OF (time)) == time &&
     create_snapshots (source, request->keep, name);
 
   vector_foreach (one, request->keep)

@@ -54,11 +54,10 @@ void settings_show_missing (const char *name, const struct entry *entry);
 enum { OWN_NAME = 64, OWN_ID = 8 };
 #define OWN_NONE (&(const struct numbers){}) /* for KEEP */
 #define own_name(mirror, time) \
-  files_text ("mirror.%s.%s", (mirror)->name, mirror_time_text (time))
+  files_text ("mirror.%s.%s", (mirror)->name, UTC_OF (time))
 /* On the pair: the content that a return has fetched from the volume ID. */
-#define own_return_name(mirror, id, time)                      \
-  files_text ("mirror.%s.%.*s.%s", (mirror)->name, OWN_ID, id, \
-              mirror_time_text (time))
+#define own_return_name(mirror, id, time) \
+  files_text ("mirror.%s.%.*s.%s", (mirror)->name, OWN_ID, id, UTC_OF (time))
 /* Returns the time of this mirror's newest snapshot of VOLUME, or 0.  Sets its
  * NAME.
  */

@@ -88,11 +88,10 @@ static enum sum_result
 advance (struct sum *sum, const char *volume)
 {
   WATCHDOG (volume);
-  const char *base = sum->base != 0
-    ? files_text ("/%s", mirror_time_text (sum->base))
-    : "";
+  const char *base = sum->base != 0 ? files_text ("/%s", UTC_OF (sum->base))
+                                    : "";
   struct nbd_handle *new = mirror_connect (
-    volume, files_text ("snapshot/%s%s", mirror_time_text (sum->time), base));
+    volume, files_text ("snapshot/%s%s", UTC_OF (sum->time), base));
   struct nbd_handle *old = sum->base != 0
     ? mirror_connect (volume, files_text ("snapshot%s", base))
     : NULL;
@@ -101,9 +100,8 @@ advance (struct sum *sum, const char *volume)
      (old != NULL && nbd_get_size (old) == nbd_get_size (new)));
   enum sum_result result = is_open ? SUM_CONTINUES : SUM_FAILED;
   AUTO (byte_ranges, changes) = is_open && old != NULL
-    ? mirror_changes (volume, mirror_time_text (sum->base),
-                      mirror_time_text (sum->time), sum->offset,
-                      (uint64_t) nbd_get_size (new))
+    ? mirror_changes (volume, UTC_OF (sum->base), UTC_OF (sum->time),
+                      sum->offset, (uint64_t) nbd_get_size (new))
     : (struct byte_ranges){};
   uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
 
@@ -257,21 +255,19 @@ check_state (struct check *check, const struct entry *entry, uint64_t time)
     check->status = fail_with (
       EXIT_DIFFERENT,
       "%s: the state %s is damaged%s.  Check the disks of the mirror.",
-      entry->volume, mirror_time_text (time),
-      damage_text (ranges, SHOWN_RANGES));
+      entry->volume, UTC_OF (time), damage_text (ranges, SHOWN_RANGES));
   else if (is_read && !has_sum &&
            disk_write_sum (mirror, entry, check->last.time,
                            check->last.value)) {
     complain ("%s: the checksum of the state %s could not be read, and was "
               "computed again.  Check the disks of the mirror.",
-              entry->volume, mirror_time_text (time));
+              entry->volume, UTC_OF (time));
     check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
   }
   /* A state without this file is new, or has just expired. */
   else if (result != SUM_DONE && disk_has (mirror, entry, time, DISK_SUM)) {
     complain ("%s: the state %s cannot be checked: see duetctl status %s.",
-              entry->volume, mirror_time_text (time),
-              catalog_local_name (entry));
+              entry->volume, UTC_OF (time), catalog_local_name (entry));
     check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
   }
 }

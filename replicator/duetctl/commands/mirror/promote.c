@@ -82,7 +82,7 @@ run_step (const struct mirror *mirror, struct entry *entry)
   const char *copy = entry->copy;
   const char *name = entry->promoted;
   uint64_t time = entry->step_state;
-  const char *state = mirror_time_text (time);
+  const char *state = UTC_OF (time);
 
   switch (life_phase (entry)) {
   case LIFE_ROLLBACK:
@@ -129,7 +129,7 @@ run_steps (const struct mirror *mirror, struct entry *entry)
       life_goes_back (entry) ? "a part of the mirror" : "promoted");
   else if (life_phase (entry) == LIFE_PROMOTED)
     printf ("%s: promoted, with the state %s\n", entry->promoted,
-            mirror_time_text (entry->step_state));
+            UTC_OF (entry->step_state));
   return done;
 }
 
@@ -182,7 +182,7 @@ save_group (const struct mirror *mirror, const struct entry *first)
   if (is_late)
     complain ("%s: its guest may have written here after the return.  Only the "
               "held state %s has these writes.",
-              first->volume, mirror_time_text (state));
+              first->volume, UTC_OF (state));
   return promote_save (mirror) && !is_late;
 }
 
@@ -271,7 +271,7 @@ find_named (const struct mirror *mirror, const char *name, uint64_t until)
               entry_is_promoted (entry) ? "promoted"
                 : entry->deleted != 0   ? "deleted"
                                         : "on the pair",
-              mirror_time_text (catalog_newest (entry)));
+              UTC_OF (catalog_newest (entry)));
   return NULL;
 }
 
@@ -331,7 +331,7 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
   bool is_damaged = disk_has (mirror, entry, time, DISK_DAMAGED);
   AUTO (byte_ranges, ranges) = damage_ranges (mirror, entry, time, NULL);
   CLEANUP_FREE char *warning = catalog_warning (mirror, entry);
-  const char *state = mirror_time_text (time);
+  const char *state = UTC_OF (time);
 
   if (first != NULL && state_until (first, until) != time)
     complain ("%s: its state is from another time than that of %s.  To get "
@@ -421,7 +421,7 @@ hold_chosen (struct mirror *mirror, const struct command_line *line,
                      holds ? disk_mark : NO_STRUCT))
       return false;
     entry->expires_run_s = 0;
-    printf ("%s: the state %s %s\n", entry->volume, mirror_time_text (time),
+    printf ("%s: the state %s %s\n", entry->volume, UTC_OF (time),
             holds ? "is held" : "can expire again");
   }
   return catalog_save (mirror);
@@ -432,7 +432,7 @@ static bool
 check_undo (const struct entry *entry, struct strings *lines)
 {
   const char *name = entry->promoted;
-  const char *state = mirror_time_text (entry->step_state);
+  const char *state = UTC_OF (entry->step_state);
 
   if (is_volume (name) &&
       (!mirror_check_idle (name, mirror_via ()) || !copy_check_peer (name)))
@@ -488,8 +488,8 @@ read_time (const char *text)
   struct tm local = { .tm_sec = 59, .tm_isdst = -1 };
   const char *end = strptime (text, "%Y-%m-%d %H:%M", &local);
 
-  if (mirror_time_of (text) != 0)
-    return mirror_time_of (text);
+  if (format_read_utc (text) != 0)
+    return format_read_utc (text);
   if (end != NULL && *end == '\0' && mktime (&local) > 0)
     return (uint64_t) mktime (&local);
   return fail_with (0,

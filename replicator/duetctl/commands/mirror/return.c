@@ -41,7 +41,7 @@ describe_promoted (const struct mirror *mirror, struct message_volume *volume)
       pairs_set (&volume->settings, &entry->settings);
       volume->has_settings = entry->has_settings;
       volume->changed_bytes = mirror_changed_bytes (
-        volume->name, mirror_time_text (entry->step_state), UINT64_MAX);
+        volume->name, UTC_OF (entry->step_state), UINT64_MAX);
     }
 }
 
@@ -417,9 +417,9 @@ begin_arrival (const struct mirror *mirror, const struct job *job,
   uint64_t size = job_size (job, entry);
 
   if (!resumes)
-    entry_set_text (entry->arrival.rollback,
-                    files_text (RETURN_SNAPSHOT "%s.%s",
-                                mirror_time_text (job->time), mirror->name));
+    entry_set_text (
+      entry->arrival.rollback,
+      files_text (RETURN_SNAPSHOT "%s.%s", UTC_OF (job->time), mirror->name));
   if (!provide_volume (entry, size, via) || !take_over (name, via))
     return false;
   uint64_t old_size = entry->arrival.old_size;

@@ -73,7 +73,7 @@ add_states (const struct mirror *mirror, struct state_rows *rows,
   AUTO (snapshot_list, snapshots) = mirror_snapshots (local);
 
   vector_foreach (snapshot, snapshots.items) {
-    uint64_t time = mirror_time_of (snapshot->name);
+    uint64_t time = format_read_utc (snapshot->name);
 
     if (!lists_has_number (entry->states, time))
       continue;
