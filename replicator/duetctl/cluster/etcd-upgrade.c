@@ -90,3 +90,53 @@ etcd_upgrade_member (void)
     ? restart_member (&cluster, unit)
     : EXIT_REFUSED;
 }
+
+/* A node that serves alone needs the witness, and so does one whose peer is
+ * about to shut down.
+ */
+static bool
+can_spare_witness (const struct volume_conf *pair)
+{
+  CLEANUP_VOLUMES struct volumes volumes = {};
+  AUTO (maintenance, maintenance) = maintenance_load ();
+  bool can = volumes_list (&volumes);
+
+  for (int i = 0; i < pair->node_count; i++)
+    can &= !maintenance_has_host (&maintenance, pair->nodes[i].name);
+  for (size_t i = 0; i < volumes.count && can; i++) {
+    const struct volume *volume = &volumes.list[i];
+    AUTO (node_status, node) = volume_ask_status (volume->name, volume->conf);
+
+    can = node.state.is_in_sync || !node.arbiter.is_etcd;
+  }
+  return can;
+}
+
+int
+etcd_upgrade_witness (const struct volume_conf *pair)
+{
+  struct instance witness;
+  bool was_outdated;
+
+  if (conf_is_cluster (pair) ||
+      !instance_read (conf_value (pair, "etcd-ca"), &witness))
+    return EXIT_OK;
+  bool may_restart = can_spare_witness (pair);
+
+  waiting_set_step ("upgrading the witness");
+  /* Only the host that has installed it needs a login there. */
+  if (!instance_upgrade (&witness, may_restart, &was_outdated))
+    return fail_with (EXIT_OK,
+                      "the witness on %s may still run an older etcd.  Check "
+                      "that it works: duetctl witness",
+                      witness.destination);
+  if (!was_outdated)
+    return EXIT_OK;
+  if (!may_restart)
+    return fail_with (EXIT_REFUSED,
+                      "the witness is not restarted, because a volume is not "
+                      "in sync, or a host is in maintenance.");
+  outcome_note (true);
+  printf ("The witness runs the installed etcd.\n");
+  return EXIT_OK;
+}

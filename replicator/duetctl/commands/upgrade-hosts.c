@@ -2,7 +2,7 @@
 /*
  * upgrade-hosts.c: "duetctl upgrade --hosts" runs "duetctl upgrade" on one host
  * after the other.  Each ends with its copies in sync, and the first failure
- * stops the command.
+ * stops the command.  The witness of a pair is last.
  */
 #include "duetctl/cluster/etcd-upgrade.h"
 #include "duetctl/commands.h"
@@ -102,6 +102,7 @@ run_upgrade_hosts (const struct command_line *line)
   status = upgrade_host (line, NULL);
   volume_foreach_other (node, pair)
     status = status == EXIT_OK ? upgrade_host (line, node) : status;
+  status = status == EXIT_OK ? etcd_upgrade_witness (pair) : status;
   if (status != EXIT_OK)
     return fail_with (status,
                       "the upgrade has stopped.  When that is fixed, run the "

@@ -103,19 +103,20 @@ instance_delete_file (const char *id)
 
 /* -------------------------------------------------------------------- ssh */
 
-/* Runs instance.sh.  ADDRESS is NULL, except for an installation.  Returns the
- * output, which the caller frees, or NULL.
+/* Runs instance.sh.  ARGUMENT may be NULL.  Returns the output, which the caller
+ * frees, or NULL.
  */
 static char *
 run_script (const struct instance *instance, const char *action,
-            const char *address)
+            const char *argument)
 {
-  const char *words[] = { action, instance->id, address, NULL };
+  const char *words[] = { action, instance->id, argument, NULL };
   struct remote_target machine = { .via = "ssh",
                                    .destination = instance->destination };
 
   return remote_script (&machine, script, words,
-                        address != NULL ? INSTALL_MS : COMMAND_MS);
+                        strcmp (action, "install") == 0 ? INSTALL_MS
+                                                        : COMMAND_MS);
 }
 
 bool
@@ -253,6 +254,17 @@ instance_start (const struct instance *instance, bool *runs)
   }
   *runs = strstr (output, "running\n") != NULL;
   return true;
+}
+
+bool
+instance_upgrade (const struct instance *instance, bool may_restart,
+                  bool *was_outdated)
+{
+  CLEANUP_FREE char *output = run_script (instance, "upgrade",
+                                          may_restart ? "restart" : NULL);
+
+  *was_outdated = output != NULL && strstr (output, "outdated\n") != NULL;
+  return output != NULL;
 }
 
 /* ------------------------------------------------ the members of a cluster */

@@ -58,6 +58,11 @@ void instance_remove_witness (const struct instance *instance);
  * answer, returns false after printing an error.
  */
 bool instance_start (const struct instance *instance, bool *runs);
+/* Finds out whether a witness runs a replaced program, and then restarts it if
+ * MAY_RESTART.  Returns false after printing an error.
+ */
+bool instance_upgrade (const struct instance *instance, bool may_restart,
+                       bool *was_outdated);
 /* Removes this host's member of the instance ID, if it has one.  Returns false
  * after printing an error.
  */

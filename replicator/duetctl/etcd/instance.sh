@@ -6,6 +6,7 @@
 #
 #   install ID ADDRESS  prints the URL and the credentials of a new instance
 #   start ID            prints "running", or "missing" if etcd cannot start
+#   upgrade ID [restart]  prints "outdated" if etcd runs a replaced program
 #   remove ID
 #
 # The instance of a cluster has a member on several hosts.  Its steps are:
@@ -363,6 +364,16 @@ start_instance ()
   else
     echo missing
   fi
+}
+
+upgrade_instance ()
+{
+  local program
+  program=$(readlink "/proc/$(systemctl show -P MainPID "$unit")/exe") || true
+  [[ $program = *' (deleted)' ]] || return 0
+  [ "${1:-}" != restart ] || systemctl restart "$unit" ||
+    fail "etcd does not start: $(journalctl -q -n 10 -u "$unit")"
+  echo outdated
 }
 
 remove_instance ()

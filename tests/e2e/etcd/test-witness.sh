@@ -79,6 +79,24 @@ pem=$(sed -n 's/^etcd-ca=//p' "$etc/pair.conf")
 on_machine beta "${read_keys[@]}" --cacert "$pem" --cert "$pem" |
   jq -e '.count == "2"' || fail 'the witness lacks a key'
 
+echo 'An upgrade restarts an outdated witness, while no volume needs it'
+witness_pid ()
+{
+  on_machine gamma systemctl show -P MainPID 'duet-witness-*.service'
+}
+first_pid=$(witness_pid)
+succeeds alpha upgrade --hosts
+on_machine gamma bash -c 'cp -p /usr/bin/etcd{,.new}; mv /usr/bin/etcd{.new,}'
+on_machine beta systemctl stop duet@idle
+await alpha idle '.state == "solo"'
+refused_at 1 'the witness is not restarted' alpha upgrade --hosts
+[ "$(witness_pid)" = "$first_pid" ] || fail 'the witness was restarted'
+on_machine beta systemctl start duet@idle
+succeeds alpha wait insync idle --timeout=60
+succeeds alpha upgrade --hosts
+said 'The witness runs the installed etcd'
+[ "$(witness_pid)" != "$first_pid" ] || fail 'the witness is outdated'
+
 echo 'Replace a witness that works'
 killed_and_repeated replace root@192.0.2.3
 has_instances 1
