@@ -2,14 +2,21 @@
 #
 # docs.mk: builds the man pages, and updates the generated parts of the docs.
 
-MAN_SRC := $(sort $(wildcard docs/man/*.pod))
-MAN := $(MAN_SRC:docs/man/%.pod=$(BUILD)/man/%.1)
+MAN := $(addprefix $(BUILD)/man/,duetctl.1 duet-start.1 duetproxy.1 \
+         nbdkit-duet-plugin.1 duet.conf.5 duet-api.7)
+MAN_SECTIONS := $(sort $(subst .,,$(suffix $(MAN))))
 
-$(BUILD)/man/%.1: docs/man/%.pod
-	@mkdir -p $(@D)
-	$(call say,MAN)
-	$(Q)pod2man --section=1 --center=duet --release=duet \
-	  --name=$(shell echo $* | tr a-z A-Z) $< $@
+# man_path PAGE: the place of a built page below $(mandir).
+man_path = man$(subst .,,$(suffix $1))/$(notdir $1)
+
+define man_rule
+$(BUILD)/man/%.$1: docs/man/%.pod
+	@mkdir -p $$(@D)
+	$$(call say,MAN)
+	$$(Q)pod2man --section=$1 --center=duet --release=duet \
+	  --name=$$(shell echo $$* | tr a-z A-Z) $$< $$@
+endef
+$(foreach section,$(MAN_SECTIONS),$(eval $(call man_rule,$(section))))
 
 .PHONY: docs-update
 docs-update: $(PLUGIN) $(BUILD)/nbdkit $(BUILD)/duetproxy

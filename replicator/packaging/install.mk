@@ -56,7 +56,7 @@ install-files: installed
 	@[ -n '$(DESTDIR)' ] || \
 	  sh $(PACKAGING)/debian/nbdkit-plugin-duet.preinst upgrade
 	install -d $(addprefix $(DESTDIR),$(plugindir) $(bindir) \
-	  $(libexecdir)/duet $(mandir)/man1 $(unitdir) $(sysusersdir) \
+	  $(libexecdir)/duet $(unitdir) $(sysusersdir) \
 	  $(tmpfilesdir) $(udevdir) $(completiondir) $(docdir)/examples \
 	  $(docdir)/docs $(needrestartdir) $(libvirtdir))
 	install -m 755 $(PLUGIN) $(DESTDIR)$(plugindir)
@@ -82,7 +82,8 @@ install-files: installed
 	  sed 's|@plugindir@|$(plugindir)|' $(PACKAGING)/own-nbdkit.sh \
 	    > $(DESTDIR)$(own_place)/nbdkit; \
 	  chmod 755 $(DESTDIR)$(own_place)/nbdkit; }
-	install -m 644 $(MAN) $(DESTDIR)$(mandir)/man1
+	$(foreach page,$(MAN),install -D -m 644 $(page) \
+	  $(DESTDIR)$(mandir)/$(call man_path,$(page)) &&) true
 	for unit in duet duetproxy duet-attach duet-mirror duet-move duet-pool; do \
 	  sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
 	    $(SYSTEMD)/$$unit@.service.in \
@@ -117,7 +118,7 @@ uninstall-files:
 	rm -f $(addprefix $(DESTDIR)$(plugindir)/,$(notdir $(PLUGIN))) \
 	  $(addprefix $(DESTDIR)$(bindir)/,duetctl duetproxy) \
 	  $(DESTDIR)$(completiondir)/duetctl \
-	  $(addprefix $(DESTDIR)$(mandir)/man1/,$(notdir $(MAN))) \
+	  $(foreach page,$(MAN),$(DESTDIR)$(mandir)/$(call man_path,$(page))) \
 	  $(addprefix $(DESTDIR)$(unitdir)/,duet@.service duetproxy@.service \
 	    duetproxy@.socket duet-attach@.service $(HOST_SERVICES) $(TIMERS) \
 	    duet-mirror@.service duet-mirror@.timer duet-pool@.service \

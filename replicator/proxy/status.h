@@ -69,7 +69,7 @@ void proxy_describe_load (const struct proxy *proxy,
 const char *proxy_kind_name (enum upstream_kind kind);
 
 /* Returns the status as JSON, or NULL if there is no memory.
- * duetproxy(1) lists the keys; they must not change.
+ * duet-api(7) lists the keys; they must not change.
  */
 json_t *proxy_status_json (const struct proxy_status *status);
 

@@ -16,15 +16,17 @@
 
 #define COUNT(a) ((int) (sizeof (a) / sizeof (a)[0]))
 
+#define MANUAL "docs/man/duet.conf.pod"
+
 enum { COLUMNS = 80 };
 
 static const struct {
   const struct option_table *table;
-  const char *manual;
+  const char *heading; /* of its section in the manual */
 } tables[] = {
-  { &node_table, "docs/man/nbdkit-duet-plugin.pod" },
-  { &proxy_table, "docs/man/duetproxy.pod" },
-  { &file_table, "docs/man/duet-start.pod" },
+  { &node_table, "\n=head1 NODES\n" },
+  { &proxy_table, "\n=head1 PROXIES\n" },
+  { &file_table, "\n=head1 HOSTS AND VOLUMES\n" },
 };
 
 START_TEST (examples_are_valid)
@@ -69,6 +71,8 @@ default_text (const struct conf_option *option, char text[VALUES_TEXT])
   char why[OPTION_ERROR];
   uint64_t number;
 
+  if (option->type == TYPE_YES_NO && option->initial == NULL)
+    return "no";
   if (option->type == TYPE_WORD && option->initial == NULL)
     return option->words[0];
   if (option->type != TYPE_MS && option->type != TYPE_SECONDS)
@@ -82,76 +86,94 @@ default_text (const struct conf_option *option, char text[VALUES_TEXT])
   return text;
 }
 
-/* Returns the description of option NAME in MANUAL, or NULL if there is none.
- * Several options may share one description.
- */
+/* Returns the section of the manual with this HEADING.  The caller frees it. */
 static char *
-find_item (const char *manual, const char *name)
+read_section (const char *heading)
 {
-  char mark[64];
-  const char *item = manual, *text, *end;
-
-  snprintf (mark, sizeof mark, "B<%s=", name);
-  while ((item = strstr (item, "\n=item ")) != NULL) {
-    size_t length = strcspn (++item, "\n");
-
-    if (memmem (item, length, mark, strlen (mark)) != NULL)
-      break;
-  }
-  if (item == NULL)
-    return NULL;
-  for (text = item; strncmp (text, "=item ", 6) == 0;)
-    text = strstr (text, "\n\n") + 2;
-  end = strstr (text, "\n=");
-  return strndup (text, (size_t) (end - text));
-}
-
-START_TEST (the_manual_has_each_option_with_its_default)
-{
-  const struct option_table *table = tables[_i].table;
   struct textfile manual;
 
-  ck_assert_ptr_null (textfile_read (tables[_i].manual, &manual));
+  ck_assert_ptr_null (textfile_read (MANUAL, &manual));
+  const char *start = strstr (manual.text, heading);
+  ck_assert_msg (start != NULL, MANUAL " lacks %s", heading);
+  const char *end = strstr (start + 1, "\n=head1 ");
+  ck_assert_ptr_nonnull (end);
+  char *section = strndup (start, (size_t) (end - start));
+
+  textfile_free (&manual);
+  return section;
+}
+
+/* Returns the description of the first item in TEXT that has MARK in its title,
+ * or NULL if there is none.  Several options may share one item.
+ */
+static const char *
+find_item (const char *text, const char *mark)
+{
+  while ((text = strstr (text, "\n=item ")) != NULL) {
+    size_t length = strcspn (++text, "\n");
+
+    if (memmem (text, length, mark, strlen (mark)) != NULL)
+      return text + length + strlen ("\n\n");
+  }
+  return NULL;
+}
+
+static bool
+begins_with_default (const char *item, const char *initial)
+{
+  char plain[64], marked[64];
+
+  snprintf (plain, sizeof plain, "Default: %s.", initial);
+  snprintf (marked, sizeof marked, "Default: C<%s>", initial);
+  return strncmp (item, plain, strlen (plain)) == 0 ||
+    strncmp (item, marked, strlen (marked)) == 0;
+}
+
+START_TEST (the_manual_has_each_option_once_with_its_default)
+{
+  const struct option_table *table = tables[_i].table;
+  char *section = read_section (tables[_i].heading);
+
   for (size_t i = 0; i < table->count; i++) {
     const struct conf_option *option = &table->options[i];
-    char *item = find_item (manual.text, option->name), text[VALUES_TEXT];
+    char mark[64], text[VALUES_TEXT];
     const char *initial = default_text (option, text);
 
-    ck_assert_msg (item != NULL, "%s has no item for %s=", tables[_i].manual,
-                   option->name);
-    ck_assert_msg (initial == NULL || strstr (item, initial) != NULL,
-                   "%s: %s= has the default %s, which is not there: %s",
-                   tables[_i].manual, option->name, initial, item);
-    free (item);
+    snprintf (mark, sizeof mark, "B<%s%s=", table->prefix, option->name);
+    const char *item = find_item (section, mark);
+    ck_assert_msg (item != NULL, MANUAL " has no item %s>", mark);
+    ck_assert_msg (find_item (item, mark) == NULL, MANUAL " has two items %s>",
+                   mark);
+    ck_assert_msg (initial == NULL || begins_with_default (item, initial),
+                   MANUAL ": %s> must begin with \"Default: %s.\"", mark,
+                   initial);
   }
-  textfile_free (&manual);
+  free (section);
 }
 END_TEST
 
 START_TEST (each_option_in_the_manual_exists)
 {
-  struct textfile manual;
-  unsigned found = 0;
+  const struct option_table *table = tables[_i].table;
+  char *section = read_section (tables[_i].heading), *rest = section, *line;
+  size_t prefix = strlen (table->prefix), found = 0;
 
-  ck_assert_ptr_null (textfile_read (tables[_i].manual, &manual));
-  for (char *item = manual.text; (item = strstr (item, "\n=item ")) != NULL;) {
-    char *name = strstr (item, "B<"), *end;
+  while ((line = strsep (&rest, "\n")) != NULL) {
+    if (strncmp (line, "=item ", strlen ("=item ")) != 0)
+      continue;
+    while ((line = strstr (line, "B<")) != NULL) {
+      line += strlen ("B<");
+      const char *name = strsep (&line, "=");
 
-    item += strlen ("\n=item ");
-    if (name == NULL || name > item + 1)
-      continue;
-    name += strlen ("B<");
-    end = name + strspn (name, "abcdefghijklmnopqrstuvwxyz-");
-    if (*end != '=' || *name == '-')
-      continue;
-    *end = '\0';
-    ck_assert_msg (option_find (tables[_i].table, name) != NULL,
-                   "%s: there is no option %s=", tables[_i].manual, name);
-    *end = '=';
-    found++;
+      ck_assert_msg (line != NULL &&
+                       strncmp (name, table->prefix, prefix) == 0 &&
+                       option_find (table, name + prefix) != NULL,
+                     MANUAL ": there is no option %s=", name);
+      found++;
+    }
   }
-  ck_assert_uint_gt (found, 3);
-  textfile_free (&manual);
+  ck_assert_uint_eq (found, table->count);
+  free (section);
 }
 END_TEST
 
@@ -271,8 +293,8 @@ main (void)
   tcase_add_loop_test (tcase, examples_are_valid, 0, COUNT (tables));
   /* The third table, that of VOLUME.conf, has no help. */
   tcase_add_loop_test (tcase, the_help_fits_on_a_screen, 0, 2);
-  tcase_add_loop_test (tcase, the_manual_has_each_option_with_its_default, 0,
-                       COUNT (tables));
+  tcase_add_loop_test (tcase, the_manual_has_each_option_once_with_its_default,
+                       0, COUNT (tables));
   tcase_add_loop_test (tcase, each_option_in_the_manual_exists, 0,
                        COUNT (tables));
   tcase_add_loop_test (tcase, wrong_values_are_refused, 0, COUNT (wrong));

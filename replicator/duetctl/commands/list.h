@@ -11,7 +11,7 @@
 
 #define LIST_EXPOSURE_WARNING                    \
   "the NBD port needs no key, so " EXPOSURE_RISK \
-  ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)"
+  ": set nbd-tls-psk= in VOLUME.conf, see duet.conf(5)"
 
 static inline bool
 list_is_exposed (const struct volume *volume)

@@ -60,7 +60,7 @@ check_setting (const char *volume, const char *setting)
   if (line.option == NULL)
     return conf_suggest (key, meant)
       ? fail_with (false, "set: %s= is unknown: do you mean %s=?", key, meant)
-      : fail_with (false, "set: %s= is unknown.  See duet-start(1).", key);
+      : fail_with (false, "set: %s= is unknown.  See duet.conf(5).", key);
   if (line.option->type == TYPE_LIST)
     return fail_with (false,
                       "set: %s= can have several lines.  Edit pair.conf, and "

@@ -227,7 +227,7 @@ check_volume (const char *volume)
     conf_access_check (conf, (struct flags){});
   if (good && exposure_of_conf (conf))
     printf ("warning: the NBD port needs no key, so " EXPOSURE_RISK
-            ":\n  set nbd-tls-psk= in %s, see duet-start(1)\n",
+            ":\n  set nbd-tls-psk= in %s, see duet.conf(5)\n",
             conf->path);
   return good;
 }
@@ -249,7 +249,7 @@ run_check (const struct command_line *line)
   if (folder == NULL)
     return fail_with (EXIT_REFUSED,
                       "%s: %s\n"
-                      "Each volume needs such a file: see duet-start(1).",
+                      "Each volume needs such a file: see duet.conf(5).",
                       path, strerror (errno));
   while (conf_next (folder, found)) {
     if (count++ > 0)
@@ -258,6 +258,6 @@ run_check (const struct command_line *line)
   }
   closedir (folder);
   if (count == 0)
-    complain ("%s: there is no VOLUME.conf in it: duet-start(1).", path);
+    complain ("%s: there is no VOLUME.conf in it: duet.conf(5).", path);
   return good && count > 0 ? EXIT_OK : EXIT_REFUSED;
 }

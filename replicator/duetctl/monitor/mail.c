@@ -63,7 +63,7 @@ send_mail (const struct settings *settings, const char *subject,
                  "Content-Transfer-Encoding: 8bit\n\n%s"
                  "\"duetctl health\" shows the present problems, and "
                  "\"duetctl list\" all volumes.\n"
-                 "To configure these mails, see \"monitor\" in duetctl(1).\n",
+                 "To configure these mails, see MAILS in duet.conf(5).\n",
                  settings->mail_to, host, subject, body);
   sent = run_sendmail (settings, mail);
   complain ("mail to %s was %s: %s", settings->mail_to,

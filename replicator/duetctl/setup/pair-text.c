@@ -9,7 +9,7 @@
 /* Only a new pair gets this line, so that its user can remove it for good. */
 #define HTTP_LINE "host-http=127.0.0.1:17099\n"
 
-/* duetctl(1) explains them. */
+/* duet.conf(5) lists and explains them. */
 static const struct setting {
   const char *key, *value;
 } settings[] = {

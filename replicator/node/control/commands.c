@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * commands.c: the commands of the control socket.  Each handler checks its
- * arguments, calls the engine and creates the answer.  duetctl(1) lists
+ * arguments, calls the engine and creates the answer.  duet-api(7) lists
  * the arguments and keys.
  */
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * status.c: the status of the engine as JSON.  duetctl(1) lists the keys.
+ * status.c: the status of the engine as JSON.  duet-api(7) lists the keys.
  *
  * If json_pack gets a NULL value, it frees the other values and returns NULL.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * status.h: the status of a node as JSON.  The keys are listed in duetctl(1),
+ * status.h: the status of a node as JSON.  The keys are listed in duet-api(7),
  * and must not change.
  */
 #ifndef DUET_STATUS_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * problem-kinds.h: the kinds of problems.  The names appear in JSON and in the
- * subjects of mails, so they must not change.  duetctl(1) explains them.
+ * subjects of mails, so they must not change.  docs/recovery.md explains
+ * them.
  */
 #ifndef DUET_PROBLEM_KINDS_H
 #define DUET_PROBLEM_KINDS_H

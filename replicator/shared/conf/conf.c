@@ -170,8 +170,7 @@ check_keys (const struct volume_conf *conf, char error[CONF_ERROR])
                    "%.60s=%.200s: there is no key "
                    "%.60s=%s%.60s%s",
                    line->key, line->value, line->key,
-                   similar ? ": do you mean "
-                           : "; duet-start(1) lists all keys",
+                   similar ? ": do you mean " : "; duet.conf(5) lists all keys",
                    similar ? meant : "", similar ? "=?" : "");
   }
   return 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * conf.h: reads /etc/duet/VOLUME.conf, for duet-start, the node and duetctl.
- * duet-start(1) describes the file.  A file with link-port= and without node=
+ * duet.conf(5) describes the file.  A file with link-port= and without node=
  * inherits the nodes, and each setting that it lacks, from pair.conf.
  *
  *   conf.c       splits the file into lines, nodes and parameters

@@ -2,8 +2,8 @@
 /*
  * table.c: defines each option.  The plugin, duetproxy, VOLUME.conf, `duetctl
  * check` and --help use this table.  After a change, run `make docs` to update
- * the synopsis of the man pages.  check-options checks that the man pages
- * describe each option.
+ * the synopsis of the man pages.  check-options checks that duet.conf(5)
+ * describes each option.
  */
 #include "table.h"
 
@@ -48,7 +48,7 @@ static const struct conf_option node_options[] = {
     .example = "alpha,gamma/5f0c2a917be4d683.12", .needs = "tls-psk",
     .help = "The link accepts only a peer with the same text" },
   { "insecure", TYPE_YES_NO, NODE (config.insecure),
-    .help = "Let other machines connect without a key" },
+    .help = "Let other hosts connect without a key" },
   { "size", TYPE_SIZE, NODE (config.size), .min = 1, .example = "256G",
     .help = "Volume size (default: that of the data, else 256G)" },
   { "existing", TYPE_YES_NO, NODE (config.existing),
@@ -62,16 +62,16 @@ static const struct conf_option node_options[] = {
     .placeholder = "SOCKET", .help = "Unix socket for duetctl(1)" },
   { "local-socket", TYPE_PATH, NODE (local_socket),
     .example = "/run/duet/disk/local", .placeholder = "SOCKET",
-    .help = "Unix socket for the proxy on this machine" },
+    .help = "Unix socket for the proxy on this host" },
   { "http", TYPE_LISTEN, NODE (http.address), .example = "127.0.0.1:7180",
     .help = "Serve metrics, status and health over HTTP" },
   { "http-expose", TYPE_YES_NO, NODE (http.expose), .needs = "http",
-    .help = "Other machines can reach the address of http=" },
+    .help = "Other hosts can reach the address of http=" },
   { "takeover", TYPE_WORD, NODE (config.core.takeover),
     .words = { [TAKEOVER_PROXY] = "proxy",
                [TAKEOVER_ANY] = "any",
                [TAKEOVER_MANUAL] = "manual" },
-    .help = "Which clients can make a backup primary" },
+    .help = "Which clients can cause a takeover" },
   { "clients", TYPE_WORD, NODE (config.core.clients),
     .words = { [CLIENTS_ANY] = "any", [CLIENTS_ONE] = "one" }, .initial = "one",
     .help = "one: a writer locks out older clients" },
@@ -149,10 +149,10 @@ static const struct conf_option node_options[] = {
     .help = "The key of that certificate" },
   { "lease", TYPE_MS, NODE (config.core.lease_ms), .min = 1,
     .max = 10 * MINUTE_MS, .initial = "1s", .needs = "arbiter=etcd",
-    .help = "How long a primary serves without a backup" },
+    .help = "How long a primary serves without its peer" },
   { "grace", TYPE_MS, NODE (config.core.grace_ms), .min = 1, .max = 700000,
     .example = "1052ms", .needs = "arbiter=etcd",
-    .help = "How long a backup waits (default: lease + 5 % + 2 ms)" },
+    .help = "Wait before a takeover (default: lease + 5 % + 2 ms)" },
 };
 
 static const struct conf_option proxy_options[] = {
@@ -171,13 +171,13 @@ static const struct conf_option proxy_options[] = {
     .max = UINT64_C (365) * 24 * HOUR_MS, .example = "60s",
     .help = "Fail a request with EIO after this time (default: never)" },
   { "insecure", TYPE_YES_NO, PROXY (insecure),
-    .help = "Let other machines connect without a key" },
+    .help = "Let other hosts connect without a key" },
   { "snapshots-only", TYPE_YES_NO, PROXY (snapshots_only),
     .help = "Serve the snapshots, and refuse the volume" },
   { "http", TYPE_LISTEN, PROXY (http.address), .example = "127.0.0.1:7181",
     .help = "Serve metrics, status and health over HTTP" },
   { "http-expose", TYPE_YES_NO, PROXY (http.expose), .needs = "http",
-    .help = "Other machines can reach the address of http=" },
+    .help = "Other hosts can reach the address of http=" },
 };
 
 static const struct conf_option file_options[] = {

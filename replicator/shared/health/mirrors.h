@@ -20,7 +20,7 @@
 /* Can a volume with CONF be mirrored from this host?  CONF may be NULL. */
 bool mirrors_can_cover (const struct volume_conf *conf);
 
-/* One volume at one mirror.  duetctl(1) explains the fields. */
+/* One volume at one mirror.  duet-api(7) explains the fields. */
 struct mirror_row {
   const char *mirror, *volume, *text;
   uint64_t time, age_s, interval_s, left_bytes;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * node-status.h: the status of a node of any release, and its other answers.
- * duetctl(1) explains the keys.  A missing text is "", unless a comment allows
+ * duet-api(7) explains the keys.  A missing text is "", unless a comment allows
  * NULL.  A struct with a "source" is rendered as the node has sent it.
  */
 #ifndef DUET_NODE_STATUS_H

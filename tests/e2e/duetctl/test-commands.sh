@@ -18,7 +18,7 @@ done < "$dir/summaries"
 # than one line.
 awk '/^=head2 / { wanted = 1; next }
      wanted && /^ / { printf "%s%s", /^  / ? "" : "\n", $0; found = 1; next }
-     found { wanted = found = 0 }' "$manual" |
+     found { wanted = found = 0 }' "$manual" docs/man/duet-api.pod |
   sed -n 's/^ duetctl //p' > "$dir/synopses"
 
 # arguments: prints the lines of standard input without their options.

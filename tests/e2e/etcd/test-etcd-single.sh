@@ -14,7 +14,8 @@ new_psk "$dir/psk"
 start_pair_with_clients tls-psk="$dir/psk"
 
 # The keys of the status that are only there with arbiter=etcd.
-diff <(sed -n 's/^ arbiter\.\([a-z_]*\).*/\1/p' docs/man/duetctl.pod | sort) \
+diff <(sed -n 's/^ arbiter\.\([a-z_]*\).*/\1/p' docs/man/duet-api.pod |
+         sort) \
      <(node_status a '.arbiter | keys[]') || fail 'other keys than the manual'
 
 for round in $(seq "$(short_or_long 1 2)"); do

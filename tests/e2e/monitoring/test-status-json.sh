@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The keys of a node's JSON status are those that duetctl(1) lists, no more
+# The keys of a node's JSON status are those that duet-api(7) lists, no more
 # and no less, in every state: before the peer has come, in sync, alone,
 # and in a resync.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -14,8 +14,8 @@ kinds='read write trim zero flush extents cache'
 # null.
 promised ()
 {
-  sed -n '/^=head1 JSON/,/^=head2/s/^ \([a-z][A-Za-z0-9_.]*\)\( .*\)*$/\1/p' \
-    docs/man/duetctl.pod |
+  sed -n '/^=head1 STATUS OF A NODE/,/^=head/p' docs/man/duet-api.pod |
+    sed -n 's/^ \([a-z][A-Za-z0-9_.]*\)\( .*\)*$/\1/p' |
     grep -vx 'resync\|diverged\|verify\|resize\|requests\|snapshots' |
     while read -r key; do
       case $key in

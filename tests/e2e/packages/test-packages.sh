@@ -37,7 +37,9 @@ units=$dir/root/usr/lib/systemd/system
 [ -x "$dir/root/usr/bin/duetctl" ] || fail 'no duetctl'
 cmp replicator/packaging/duetctl.bash-completion \
   "$dir/root/usr/share/bash-completion/completions/duetctl"
-ls "$dir"/root/usr/share/man/man1/{duetctl,duet-start}.1.gz > /dev/null
+for page in docs/man/*.pod; do
+  ls "$dir"/root/usr/share/man/man?/"$(basename "$page" .pod)".?.gz > /dev/null
+done
 cmp replicator/proxmox/DuetPlugin.pm \
   "$dir/root/usr/share/perl5/PVE/Storage/Custom/DuetPlugin.pm"
 [ -x "$dir/root/usr/sbin/duet-proxmox" ] || fail 'no duet-proxmox'

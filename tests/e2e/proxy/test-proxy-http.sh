@@ -34,8 +34,8 @@ status () { http_get proxy status.json | jq -r "$1"; }
 diff <(documented 'duetproxy\|process') <(metric_names proxy) ||
   fail 'the manual has other names'
 # The manual's list of keys.  Nobody holds this volume: "holder" is null.
-promised=$(sed -n '/^=head1 HTTP/,/^=head1 ERR/p' \
-             docs/man/duetproxy.pod |
+promised=$(sed -n '/^=head1 STATUS OF A PROXY/,/^=head/p' \
+             docs/man/duet-api.pod |
            sed -n 's/^ \([a-z][A-Za-z0-9_.]*\)\( .*\)*$/\1/p' |
            sed 's/^holder\..*/holder/' | sort -u)
 diff <(echo "$promised") \
