@@ -10,32 +10,75 @@
 #include "commands.h"
 #include "base/suggest.h"
 
-enum { COMMANDS_MAX = 128, OPTION_WIDTH = 17 };
+enum { COMMANDS_MAX = 128, OPTION_WIDTH = 17, SECTION_MAX = 7 };
 
-static const char *const headings[GROUPS] = {
-  [GROUP_DAILY] = "Daily work",
-  [GROUP_VOLUMES] = "Hosts and volumes",
-  [GROUP_STATE] = "Monitoring",
-  [GROUP_RECOVERY] = "Recovery",
+/* The commands of the short help, which must fit a screen of 24 lines. */
+static const struct {
+  const char *heading;
+  const char *names[SECTION_MAX + 1]; /* ends with NULL */
+} sections[] = {
+  { "Monitoring", { "health", "list", "status", "top", "history" } },
+  { "Volumes",
+    { "create", "delete", "resize", "attach", "snapshot", "restore", "set" } },
+  { "Hosts", { "setup", "host", "pool", "rebalance", "upgrade", "mirror" } },
 };
+
+/* --all adds the other commands under these headings. */
+static const char *const headings[GROUPS] = {
+  [GROUP_VOLUMES] = "More for volumes and hosts",
+  [GROUP_STATE] = "More for monitoring",
+  [GROUP_RECOVERY] = "Recovery and internals",
+};
+
+static bool
+is_in_short_help (const struct duetctl_command *command)
+{
+  for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
+    for (const char *const *name = sections[i].names; *name != NULL; name++)
+      if (strcmp (*name, command->name) == 0)
+        return true;
+  return false;
+}
+
+static void
+show_summary (const char *name)
+{
+  for (const struct duetctl_command *command = duetctl_commands;
+       command->name != NULL; command++)
+    if (command->group != GROUP_NONE && strcmp (command->name, name) == 0)
+      printf ("  %-11s %s\n", name, command->summary);
+}
+
+static void
+show_other_commands (void)
+{
+  for (enum command_group group = 0; group < GROUPS; group++) {
+    if (headings[group] == NULL)
+      continue;
+    printf ("%s:\n", headings[group]);
+    for (const struct duetctl_command *command = duetctl_commands;
+         command->name != NULL; command++)
+      if (!is_in_short_help (command) &&
+          (command->group == GROUP_DAILY ? GROUP_VOLUMES : command->group) ==
+            group)
+        show_summary (command->name);
+  }
+}
 
 void
 help_show (bool shows_all)
 {
-  const struct duetctl_command *command;
-
   printf ("Usage: duetctl [-s SOCKET] COMMAND [VOLUME] [OPTION...] [--help]; "
           "man duetctl\n");
-  for (enum command_group group = 0; group < GROUPS; group++) {
-    if (group == GROUP_RECOVERY && !shows_all)
-      break;
-    printf ("%s:\n", headings[group]);
-    for (command = duetctl_commands; command->name != NULL; command++)
-      if (command->group == group)
-        printf ("  %-11s %s\n", command->name, command->summary);
+  for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
+    printf ("%s:\n", sections[i].heading);
+    for (const char *const *name = sections[i].names; *name != NULL; name++)
+      show_summary (*name);
   }
-  if (!shows_all)
-    printf ("For recovery: duetctl --help --all\n");
+  if (shows_all)
+    show_other_commands ();
+  else
+    printf ("All commands, also those for recovery: duetctl --help --all\n");
 }
 
 static void

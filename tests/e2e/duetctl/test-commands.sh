@@ -1,13 +1,25 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl(1) has the same commands, arguments and options as duetctl --help.
+# duetctl --help fits one screen.  duetctl(1) and duet-api(7) have the same
+# commands, arguments and options as the help.
 # shellcheck source=tests/e2e/lib/functions.sh
 . "$(dirname "$0")/../lib/functions.sh"
 
 manual=docs/man/duetctl.pod
 
 "$DUETCTL" --help --all > "$dir/help"
-[ "$("$DUETCTL" --help | wc -l)" -le 48 ] || fail 'more than one screen of help'
+"$DUETCTL" --help > "$dir/short"
+# The last of the screen's 24 lines is for the prompt.
+[ "$(wc -l < "$dir/short")" -le 23 ] || fail 'more than one screen of help'
+[ "$(wc -L < "$dir/help")" -le 80 ] || fail 'the help is wider than a screen'
+[ "$(wc -L < "$dir/short")" -le 80 ] || fail 'the help is wider than a screen'
+grep -q -e '--help --all$' "$dir/short" || fail 'the help does not name --all'
+! grep -E '^  (finish|promote|discard|resync|dump-meta) ' "$dir/short" ||
+  fail 'the short help has commands for recovery'
+[ -z "$(sort "$dir/help" | uniq -d)" ] || fail 'a command is listed twice'
+# A heading is followed by a command.
+awk '/:$/ && heading { exit 1 } { heading = /:$/ }' "$dir/help" ||
+  fail 'the help has an empty group'
 sed -n 's/^  \([a-z]\)/ \1/p' "$dir/help" > "$dir/summaries"
 [ "$(wc -l < "$dir/summaries")" -ge 11 ] || fail "$(cat "$dir/help")"
 while IFS= read -r line; do
