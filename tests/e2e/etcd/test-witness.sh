@@ -85,15 +85,15 @@ witness_pid ()
   on_machine gamma systemctl show -P MainPID 'duet-witness-*.service'
 }
 first_pid=$(witness_pid)
-succeeds alpha upgrade --hosts
+succeeds alpha upgrade --hosts --peer-via=ssh
 on_machine gamma bash -c 'cp -p /usr/bin/etcd{,.new}; mv /usr/bin/etcd{.new,}'
 on_machine beta systemctl stop duet@idle
 await alpha idle '.state == "solo"'
-refused_at 1 'the witness is not restarted' alpha upgrade --hosts
+refused_at 1 'the witness is not restarted' alpha upgrade --hosts --peer-via=ssh
 [ "$(witness_pid)" = "$first_pid" ] || fail 'the witness was restarted'
 on_machine beta systemctl start duet@idle
 succeeds alpha wait insync idle --timeout=60
-succeeds alpha upgrade --hosts
+succeeds alpha upgrade --hosts --peer-via=ssh
 said 'The witness runs the installed etcd'
 [ "$(witness_pid)" != "$first_pid" ] || fail 'the witness is outdated'
 
