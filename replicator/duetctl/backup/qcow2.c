@@ -120,6 +120,11 @@ find_bitmap (const struct image *image, const char *start)
   return NULL;
 }
 
+/* Otherwise qemu-nbd gets fresh pages from the kernel for each request. */
+#define KEEPS_MEMORY                                    \
+  "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=4194304:" \
+  "glibc.malloc.trim_threshold=16777216"
+
 /* Opens the file at PATH with qemu-nbd and the options MODE and EXTRA.
  * CONTEXT is the metadata context for the block status.  After an error,
  * returns NULL, and libnbd knows the reason.
@@ -135,10 +140,11 @@ static struct nbd_handle *
 serve (const char *path, const char *mode, const char *extra,
        const char *context)
 {
-  const char *const *words = WORDS (
-    "setpriv", "--pdeathsig=KILL", "sh", "-c",
-    "[ \"$PPID\" = \"$0\" ] && exec \"$@\"", files_text ("%d", getpid ()),
-    "qemu-nbd", "--format=qcow2", "--cache=writeback", mode, extra, path);
+  const char *const *words = WORDS ("setpriv", "--pdeathsig=KILL", "sh", "-c",
+                                    "[ \"$PPID\" = \"$0\" ] && exec \"$@\"",
+                                    files_text ("%d", getpid ()), "env",
+                                    KEEPS_MEMORY, "qemu-nbd", "--format=qcow2",
+                                    "--cache=writeback", mode, extra, path);
   struct nbd_handle *nbd = nbd_create ();
 
   if (nbd != NULL && nbd_add_meta_context (nbd, context) == 0 &&

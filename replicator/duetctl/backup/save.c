@@ -31,9 +31,14 @@
 #include "base/fileio.h"
 
 enum {
-  PIECE = 1024 * 1024,                 /* size of one read or write */
-  ZERO_PIECE = 1024 * PIECE,           /* size of one request that zeroes */
-  CHECKPOINT_BYTES = 16 * 1024 * 1024, /* bytes between two checkpoints */
+  PIECE = 256 * 1024,              /* size of one read or write */
+  ZERO_PIECE = 1024 * 1024 * 1024, /* size of one request that zeroes */
+  READS_AHEAD = 16,
+  /* At least so much lies between two checkpoints, because each one waits for
+   * the target's disk.
+   */
+  CHECKPOINT_BYTES = 16 * 1024 * 1024,
+  CHECKPOINT_MS = 5000,
   /* Low priority, because clients of the volume may run on this machine. */
   NICE = 19,
   SHOW_MS = 500,
@@ -56,7 +61,7 @@ struct backup {
   struct nbd_handle *image;
   struct read_plan plan;
   uint64_t done; /* how many bytes of the plan were copied */
-  uint64_t began_ms, shown_ms, copied, checkpoint;
+  uint64_t began_ms, shown_ms, copied, checkpoint, checkpoint_ms;
 };
 
 /* --------------------------------------------------------------- source */
@@ -138,14 +143,17 @@ limit_rate (const struct backup *backup)
     run_sleep_ms (due_ms - passed_ms);
 }
 
+/* A piece without a buffer is a range of zeros. */
 static bool
-copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
+copy_piece (struct backup *backup, const struct snapshot_source_piece *piece)
 {
-  static uint8_t buffer[PIECE];
+  const uint8_t *buffer = piece->buffer;
+  const uint64_t offset = piece->offset, length = piece->length;
+  const bool zero = buffer == NULL;
 
-  if (!zero && !snapshot_source_read (&backup->source, buffer, length, offset))
+  if (!zero && !snapshot_source_receive (&backup->source, piece))
     return fail_with (false, "%s", RESUME (backup));
-  if (!zero)
+  if (!zero && backup->job->is_unattended)
     XXH3_64bits_update (backup->hash, buffer, length);
   backup->copied += zero ? 0 : length;
   limit_rate (backup);
@@ -164,9 +172,11 @@ static bool
 save_progress (struct backup *backup, uint64_t offset)
 {
   backup_progress (backup);
-  if (backup->copied - backup->checkpoint < CHECKPOINT_BYTES)
+  if (backup->copied - backup->checkpoint < CHECKPOINT_BYTES ||
+      clock_ms () < backup->checkpoint_ms)
     return true;
   backup->checkpoint = backup->copied;
+  backup->checkpoint_ms = clock_ms () + CHECKPOINT_MS;
 
   CLEANUP_FREE char *text = format_text ("%s\ncopied %" PRIu64 "\n",
                                          backup->source.identity, offset);
@@ -177,21 +187,57 @@ save_progress (struct backup *backup, uint64_t offset)
                     strerror (errno));
 }
 
-/* Only the backup's own plan counts as progress. */
+/* The part of a plan that has not been requested yet. */
+struct rest {
+  const struct extent *extent, *end;
+  uint64_t taken; /* of that extent */
+};
+
+/* Cuts the next piece from REST, and requests its data for BUFFER. */
+static struct snapshot_source_piece
+request_piece (struct backup *backup, struct rest *rest, void *buffer)
+{
+  const struct extent *extent = rest->extent;
+  struct snapshot_source_piece piece = {
+    .buffer = extent->zero ? NULL : buffer,
+    .length = least (extent->length - rest->taken,
+                     extent->zero ? ZERO_PIECE : PIECE),
+    .offset = extent->offset + rest->taken,
+  };
+
+  rest->taken += piece.length;
+  if (rest->taken == extent->length)
+    *rest = (struct rest){ extent + 1, rest->end, 0 };
+  if (!extent->zero)
+    snapshot_source_request (&backup->source, &piece);
+  return piece;
+}
+
+/* The node reads the next pieces while one is written.  Only the backup's own
+ * plan counts as progress.
+ */
 static bool
 copy_plan (struct backup *backup, const struct read_plan *plan)
 {
-  for (size_t i = 0; i < plan->count; i++) {
-    const struct extent *extent = &plan->list[i];
-    uint64_t end = extent->offset + extent->length, length;
+  static uint8_t buffers[READS_AHEAD][PIECE];
+  struct snapshot_source_piece pieces[READS_AHEAD];
 
-    for (uint64_t at = extent->offset; at < end; at += length) {
-      length = least (end - at, extent->zero ? ZERO_PIECE : PIECE);
-      backup->done += length;
-      if (!copy_piece (backup, at, length, extent->zero) ||
-          (plan == &backup->plan && !save_progress (backup, at + length)))
-        return false;
-    }
+  if (plan->count == 0)
+    return true;
+  struct rest rest = { plan->list, plan->list + plan->count, 0 };
+
+  for (size_t first = 0, next = 0; first < next || rest.extent < rest.end;
+       first++) {
+    const struct snapshot_source_piece *piece = &pieces[first % READS_AHEAD];
+
+    for (; next < first + READS_AHEAD && rest.extent < rest.end; next++)
+      pieces[next % READS_AHEAD] = request_piece (backup, &rest,
+                                                  buffers[next % READS_AHEAD]);
+    backup->done += piece->length;
+    if (!copy_piece (backup, piece) ||
+        (plan == &backup->plan &&
+         !save_progress (backup, piece->offset + piece->length)))
+      return false;
   }
   return true;
 }

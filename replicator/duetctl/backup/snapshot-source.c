@@ -62,6 +62,7 @@ open_at (struct snapshot_source *source, const char *uri, bool only_backup)
        strcmp (source->identity, identity) == 0)) {
     snprintf (source->identity, sizeof source->identity, "%s", identity);
     source->nbd = nbd;
+    source->connections++;
   }
   else
     nbd_close (nbd);
@@ -131,6 +132,33 @@ snapshot_source_read (struct snapshot_source *source, void *buffer,
       return fail_with (false, "no node that has the snapshot can be reached.");
   }
   return true;
+}
+
+void
+snapshot_source_request (struct snapshot_source *source,
+                         struct snapshot_source_piece *piece)
+{
+  piece->connection = source->connections;
+  piece->cookie = nbd_aio_pread (source->nbd, piece->buffer, piece->length,
+                                 piece->offset, NBD_NULL_COMPLETION, 0);
+}
+
+/* A piece is read again if it has failed, or if its connection is gone. */
+bool
+snapshot_source_receive (struct snapshot_source *source,
+                         const struct snapshot_source_piece *piece)
+{
+  int result = piece->cookie != -1 && piece->connection == source->connections
+    ? 0
+    : -1;
+
+  while (result == 0) {
+    result = nbd_aio_command_completed (source->nbd, (uint64_t) piece->cookie);
+    if (result == 0 && nbd_poll (source->nbd, -1) == -1)
+      result = -1;
+  }
+  return result == 1 ||
+    snapshot_source_read (source, piece->buffer, piece->length, piece->offset);
 }
 
 void

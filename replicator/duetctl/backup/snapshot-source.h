@@ -23,7 +23,19 @@ struct snapshot_source {
   bool answered; /* a node has answered, with or without the snapshot */
   bool is_void;  /* the connected node's list of changes is void */
   struct nbd_handle *nbd;
-  unsigned node; /* index of the connected node in nodes->from */
+  unsigned node;        /* index of the connected node in nodes->from */
+  unsigned connections; /* counts how often "nbd" was opened */
+};
+
+/* A read that the node works on while the caller does something else.  The
+ * caller sets the first three fields.  BUFFER must last until the source is
+ * closed.
+ */
+struct snapshot_source_piece {
+  void *buffer;
+  uint64_t length, offset;
+  int64_t cookie;
+  unsigned connection;
 };
 
 /* Selects the snapshot NAME.  Unless SINCE is NULL, the block status reports
@@ -36,6 +48,11 @@ bool snapshot_source_open (struct snapshot_source *source);
 /* Returns false after printing an error. */
 bool snapshot_source_read (struct snapshot_source *source, void *buffer,
                            uint64_t length, uint64_t offset);
+/* The two halves of that. */
+void snapshot_source_request (struct snapshot_source *source,
+                              struct snapshot_source_piece *piece);
+bool snapshot_source_receive (struct snapshot_source *source,
+                              const struct snapshot_source_piece *piece);
 void snapshot_source_close (struct snapshot_source *source);
 
 #endif /* DUET_DUETCTL_SNAPSHOT_SOURCE_H */
