@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Writes the results of a benchmark into README.md and docs/performance.md.
+"""Writes the results of a benchmark into the pages that show them.
 
 Usage: manual.py [--into FOLDER] RESULTS...
 
 RESULTS is the output folder of `make bench`.  If a run was split with PARTS=,
-name all its folders.  FOLDER contains README.md and docs/.
+name all its folders.  FOLDER contains README.md, docs/ and bench/.
 
 The pages have measured figures only between the lines
 "<!-- From bench/manual.py: NAME -->" and "<!-- end -->".  This program replaces
@@ -39,7 +39,7 @@ import write_back
 Results = dict[str, Any]
 
 TOP = Path(__file__).resolve().parent.parent
-PAGES = ('README.md', 'docs/performance.md')
+PAGES = ('README.md', 'docs/performance.md', 'bench/README.md')
 PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
          'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits',
          'slow', 'cluster', 'harddisk', 'ceph', 'power', 'features',

@@ -3,7 +3,7 @@
 """run.py: measure duet beside its contestants, and draw it.
 
 `make bench` calls it.  BENCH=full (over an hour), manual (what
-docs/performance.md shows; see manual.py), quick (minutes) or smoke
+the documentation shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
 PARTS="disk limits hosts commits jobs pauses slow figures growth counts

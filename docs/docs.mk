@@ -21,8 +21,7 @@ $(foreach section,$(MAN_SECTIONS),$(eval $(call man_rule,$(section))))
 .PHONY: docs-update
 docs-update: $(PLUGIN) $(BUILD)/nbdkit $(BUILD)/duetproxy
 	docs/update-messages.py replicator/shared/format/reason-table.h \
-	  docs/messages.md replicator/duetctl/cluster \
-	  replicator/duetctl/change/refusal.c replicator/duetctl/record/record.h
+	  docs/problems.md
 	docs/update-options.sh docs/man/nbdkit-duet-plugin.pod 'nbdkit duet' \
 	  $(BUILD)/nbdkit $(PLUGIN)
 	docs/update-options.sh docs/man/duetproxy.pod PARAMETER: $(BUILD)/duetproxy

@@ -45,7 +45,7 @@ enum {
   CORE_WORKING_SET_BYTES = 1 << 30,
   CORE_EVICT_MS = 60000,
   /* A node's "group" and "burst_writes".  They limit how much more is compared
-   * after a crash than without groups (docs/architecture.md, "One write").
+   * after a crash than without groups (docs/dev/architecture.md, "One write").
    */
   CORE_GROUP_REGIONS = 32,
   CORE_GROUP_BUSY = 4,
@@ -893,8 +893,8 @@ bool core_may_serve (const struct core *core);
 /* Returns true if reads on open connections may bypass the core until the next
  * call of core_step.  The result is true only while this node is serving and no
  * write is in progress.  So such a read sees only data that is stored on all
- * up-to-date nodes (invariant I3 in docs/architecture.md).  The read must end
- * before core_deadline, which is never later than the end of the lease.
+ * up-to-date nodes (invariant I3 in docs/dev/architecture.md).  The read must
+ * end before core_deadline, which is never later than the end of the lease.
  */
 bool core_reads_bypass (const struct core *core);
 /* Returns the terms on which the proxy of the connection in SLOT may read this

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * wire.h: the protocol of the link between the nodes.  docs/protocol.md
+ * wire.h: the protocol of the link between the nodes.  docs/dev/protocol.md
  * describes it.
  *
  * A frame is a header of 64 bytes, little endian, followed by payload_length
@@ -312,7 +312,7 @@ enum wire_answer {
 };
 
 /* The payload of a greeting.  It is enough to select one of two connections,
- * and to recognize an old one (docs/protocol.md).
+ * and to recognize an old one (docs/dev/protocol.md).
  */
 struct wire_greeting {
   uint64_t node;   /* not 0 */

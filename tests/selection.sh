@@ -33,11 +33,12 @@ affected='
   replicator/proxmox/*           proxmox/* */test-cluster-proxmox*
   nbdkit-plugin/*                local/* packages/*
   include/*                      local/* */test-hosts.*
-  docs/mirror.md                 */test-mirror-docs*
-  docs/libvirt.md                holder/*
-  docs/upgrading.md              packages/*
+  docs/mirror.md                 */test-mirror-docs* docs/*
+  docs/clients.md                holder/* docs/*
+  docs/install.md                packages/* */test-ha.sh docs/*
+  docs/operate.md                */test-volumes.sh docs/*
+  docs/problems.md               */test-recovery-page* */test-ha.sh docs/*
   tests/stored/*                 */test-stored-*
-  docs/recovery.md               */test-recovery-page* docs/*
   docs/*                         docs/*
   README.md                      docs/* packages/*
   tests/hosts/*                  */test-hosts*

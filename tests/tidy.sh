@@ -176,7 +176,7 @@ past+="|\b$old${gap}(or|and)$gap(older|earlier)"
 past+="|\bthe${gap}first${gap}releases?\b"
 past+="|\b($(sed -nE 's/^\| 0\.[1-7] .* ([0-9a-f]{7})[0-9a-f]{5} \|$/\1/p' \
              docs/NEWS.md | paste -sd '|'))"
-formats='^docs/(NEWS|disk-format)\.md$|^replicator/(duetctl/migrate/'
+formats='^docs/(NEWS|dev/disk-format)\.md$|^replicator/(duetctl/migrate/'
 formats+='|duetctl/backup/qcow2\.c|node/store/|node/snapshot/index\.c'
 formats+='|proxy/proxystate\.c|shared/format/(meta|generation|fingerprint))'
 complain_lines < <(

@@ -3,7 +3,7 @@
      restarts; libvirt 9.0 ignores that element, so the guest gets I/O errors.
      The socket belongs to root.  To give QEMU access, run "systemctl edit
      duetproxy@disk.socket" and add SocketGroup=libvirt-qemu below [Socket].
-     See docs/libvirt.md. -->
+     See docs/clients.md. -->
 <disk type="network" device="disk">
   <driver name="qemu" type="raw" cache="none" discard="unmap"/>
   <source protocol="nbd">

@@ -33,8 +33,9 @@ ALWAYS_ON := duet-finish.service $(ALWAYS_ON_TIMERS)
 WITNESS_DROP_IN := duet-witness-.service.d/duet.conf
 EXAMPLES := $(wildcard docs/examples/*)
 
-DOCUMENTS := $(filter-out docs/contributing.md docs/performance.md \
-  docs/testing.md,$(wildcard docs/*.md))
+DOCUMENTS := $(wildcard docs/*.md)
+# The man pages and the recipes for recovery refer to these.
+DESIGNS := $(addprefix docs/dev/,architecture.md disk-format.md protocol.md)
 
 # All that is installed.
 .PHONY: installed
@@ -58,7 +59,7 @@ install-files: installed
 	install -d $(addprefix $(DESTDIR),$(plugindir) $(bindir) \
 	  $(libexecdir)/duet $(unitdir) $(sysusersdir) \
 	  $(tmpfilesdir) $(udevdir) $(completiondir) $(docdir)/examples \
-	  $(docdir)/docs $(needrestartdir) $(libvirtdir))
+	  $(docdir)/docs/dev $(needrestartdir) $(libvirtdir))
 	install -m 755 $(PLUGIN) $(DESTDIR)$(plugindir)
 	install -m 755 $(BUILD)/duetctl $(BUILD)/duetproxy $(DESTDIR)$(bindir)
 	install -m 755 $(BUILD)/duet-status $(DESTDIR)$(libexecdir)/duet
@@ -109,6 +110,7 @@ install-files: installed
 	install -m 644 $(EXAMPLES) $(DESTDIR)$(docdir)/examples
 	install -m 644 README.md $(DESTDIR)$(docdir)
 	install -m 644 $(DOCUMENTS) $(DESTDIR)$(docdir)/docs
+	install -m 644 $(DESIGNS) $(DESTDIR)$(docdir)/docs/dev
 	@[ -n '$(DESTDIR)' ] || $(PACKAGING)/after-install.sh $(unitdir) \
 	  $(sysusersdir) $(tmpfilesdir) $(libexecdir) $(old_version)
 

@@ -17,7 +17,7 @@ maintainer="${name:-The duet authors} <$address>"
 cat > debian/changelog << END
 duet ($(cat version)) unstable; urgency=medium
 
-  * Upgrading: docs/upgrading.md
+  * Upgrading: docs/install.md
 
  -- $maintainer  $("$(dirname "$0")/version.sh" --date)
 END

@@ -54,7 +54,7 @@ export_info_init (struct proxy *proxy)
  * that has lost its peer accepts a proxy only if the proxy presents a
  * generation.  This applies even to the primary.  So if the backup failed
  * before the first answer, the primary would have to refuse this proxy until
- * the backup returned (docs/architecture.md, "Who may serve").
+ * the backup returned (docs/dev/architecture.md, "Who may serve").
  *
  * The request is a flush if a client of an earlier process may still be there.
  * Otherwise it is a read, because a node that serves alone counts a flush as a

@@ -157,7 +157,7 @@ end (struct proxy_request *request, int error)
 }
 
 /* Passes the answer on when its generation is durable in the state file, see
- * "Who may serve" in docs/architecture.md.
+ * "Who may serve" in docs/dev/architecture.md.
  */
 static void
 end_when_saved (struct proxy *proxy, struct proxy_request *request)

@@ -159,7 +159,7 @@ check_membership (const struct host *host)
         (!has_login || !has_link_key))
       return format_text ("%s has no access to %s", other->name, host->name);
     /* After a restore, no host may know OTHER.  A login that the administrator
-     * has given it on a new host then stays; see docs/security.md.
+     * has given it on a new host then stays; see docs/concepts.md.
      */
     if (has_login && has_restored_host () && !is_recorded_host (other))
       has_login = strstr (disk_text (host->disk, "/etc/duet/pair.json"),

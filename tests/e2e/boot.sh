@@ -4,7 +4,7 @@
 # boot.sh SUITE PACKAGES: a mounted volume survives shutdowns, boots and a power
 # cut of its machine.  The machine runs the Debian release SUITE with systemd
 # and the packages from the folder PACKAGES.  First the volume is mounted by
-# hand, as in docs/guide.md, and the machine is shut down.  Then the volume is
+# hand, as in docs/by-hand.md, and the machine is shut down.  Then the volume is
 # put in /etc/fstab, as in the examples.  The machine is shut down, is booted
 # while no node runs, and loses power.  Finally it also runs a node.
 #
@@ -73,7 +73,7 @@ on_guest '
   printf "%s\n" "node=a 10.77.0.1" "node=b 10.77.0.2" insecure=yes \
     size=256M > /etc/duet/disk.conf
   systemctl enable --now duetproxy@disk.socket duetproxy@disk.service'
-on_guest "$(sed -n '/^    duetctl attach/,/^$/s/^    //p' docs/guide.md)"
+on_guest "$(sed -n '/^    duetctl attach/,/^$/s/^    //p' docs/by-hand.md)"
 start_writer
 shut_down
 wait_insync
@@ -97,7 +97,7 @@ switch_on
 await 'systemctl is-active duetproxy@disk'
 on_guest '
   systemctl enable --now duet-attach@disk
-  echo '"'$(grep -o '/dev/duet/.* 0 2$' docs/nbd-clients.md)'"' >> /etc/fstab
+  echo '"'$(grep -o '/dev/duet/.* 0 2$' docs/clients.md)'"' >> /etc/fstab
   systemctl daemon-reload
   mount /srv/disk'
 say 'a volume in /etc/fstab'

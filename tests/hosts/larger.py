@@ -139,7 +139,7 @@ def grow(world: LargerWorld) -> None:
 
 
 def lose_two_hosts(world: LargerWorld) -> None:
-    """The story of docs/cluster.md."""
+    """The story of docs/operate.md."""
     alpha, beta, third = world.cluster.members
     for guest, target in zip(world.running(), [third, alpha, beta]):
         if guest.owner is not target:

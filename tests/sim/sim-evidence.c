@@ -140,8 +140,8 @@ evidence_power_cut (struct sim *sim, struct disk *disk)
 }
 
 /* If the times cannot show the old content, the samples must.  If too few of
- * them differ, the node cannot notice it (docs/disk-format.md), so the file is
- * put back in another way.
+ * them differ, the node cannot notice it (docs/dev/disk-format.md), so the file
+ * is put back in another way.
  */
 void
 evidence_put_back (struct sim *sim, struct disk *disk,

@@ -17,7 +17,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-# The folders of each layer, from the bottom.  See docs/architecture.md.
+# The folders of each layer, from the bottom.  See docs/dev/architecture.md.
 LAYERS = [
     ["format"],
     ["core/structures"],

@@ -35,7 +35,7 @@ def sectors(offset, length):
 
 
 def saved_mtime_ns(path):
-    """The mtime in the newest fingerprint (docs/disk-format.md)."""
+    """The mtime in the newest fingerprint (docs/dev/disk-format.md)."""
     with open(path + ".duet", "rb") as f:
         slots = [os.pread(f.fileno(), 96, at) for at in (8192, 12288)]
     _, seconds, fraction = max(

@@ -5,7 +5,7 @@
 Usage: references.py FILE...
 
 In Markdown, a reference is a link.  In other files, it is a phrase such as
-'see "No whole copy" in docs/recovery.md', in a message or a man page.
+'see "No whole copy" in docs/problems.md', in a message or a man page.
 """
 
 import re
@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 LINK = re.compile(r'\]\((?!\w+://)([^)#\s]*)(?:#([^)\s]+))?\)')
-PHRASE = re.compile(r'"([^"]+)" in (?:F<)?(docs/[\w-]+\.md)')
+PHRASE = re.compile(r'"([^"]+)" in (?:F<)?(docs/[\w/-]+\.md)')
 
 
 def anchor(heading: str) -> str:

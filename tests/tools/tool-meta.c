@@ -5,7 +5,7 @@
  *   tool-meta FILE OFFSET VALUE     a u32 at OFFSET of both slots
  *
  * For tests of metadata that another version wrote, or another volume's.
- * Slots without a magic are left alone.  docs/disk-format.md has the
+ * Slots without a magic are left alone.  docs/dev/disk-format.md has the
  * offsets.
  */
 #include <errno.h>

@@ -10,7 +10,7 @@
 
 #include "arbiter/arbiter.h"
 
-/* As docs/protocol.md shows it. */
+/* As docs/dev/protocol.md shows it. */
 static const char sample[] =
   "{\"duet\":1,\"volume\":\"00000000000000aa\","
   "\"generation\":{\"epoch\":7,\"id\":\"0123456789abcdef\"},"

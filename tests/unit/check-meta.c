@@ -172,7 +172,7 @@ START_TEST (what_is_written_is_read)
 }
 END_TEST
 
-/* The numbers of docs/disk-format.md. */
+/* The numbers of docs/dev/disk-format.md. */
 START_TEST (layout_is_as_documented)
 {
   static const uint8_t start[] = {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * archive.h: the scheduled backups of one volume, in the folder NAME.ID of the
- * target.  docs/disk-format.md describes its files.
+ * target.  docs/dev/disk-format.md describes its files.
  *
  *   archive.c        finds, adds and deletes them
  *   archive-chain.c  pure: which ones belong together, and which ones stay

@@ -42,7 +42,7 @@ static const char *const texts[REFUSALS] = {
                           "Delete them first.",
   [REFUSAL_NOT_JOINING] =
     "$H is not the machine that is recorded under this name.  Check its "
-    "address.  See \"Replace a host\" in docs/cluster.md.",
+    "address.  See \"Replace a host\" in docs/operate.md.",
   [REFUSAL_NOT_LEAVING] =
     "$R is a recorded host, but pair.conf lacks it.  If you have deleted its "
     "line, undo that.",

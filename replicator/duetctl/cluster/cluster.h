@@ -3,7 +3,7 @@
  * cluster.h: three to eight hosts.  A record in etcd says which two of them
  * have each volume.  A command changes the record in one transaction, and each
  * host then makes its own files match.  README.md lists the files, and
- * docs/disk-format.md has the keys of the record.
+ * docs/dev/disk-format.md has the keys of the record.
  *
  * A host is the text of its id.  A volume is the text of its key in the record.
  * A function that returns false or NULL has printed an error, unless it only

@@ -11,7 +11,7 @@
  * The command does that for one volume after the other.  If it ends early, each
  * host does it for its own volumes.
  *
- * The record lists the hosts that are not done; see docs/disk-format.md.
+ * The record lists the hosts that are not done; see docs/dev/disk-format.md.
  */
 #include "arbiter/arbiter.h"
 #include "conf/server-command.h"

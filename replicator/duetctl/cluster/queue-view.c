@@ -87,7 +87,7 @@ queue_view_check_releases (const struct cluster *cluster)
   return host == NULL ||
     fail_with (false,
                "no copy can move, because %s has release 0.8 of duet.  Upgrade "
-               "it first: see docs/upgrading.md.",
+               "it first: see docs/install.md.",
                host);
 }
 

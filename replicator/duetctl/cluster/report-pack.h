@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * report-pack.h: compresses the reports, because each member of etcd keeps the
- * last 6,000 of them in memory.  docs/disk-format.md has the format.
+ * last 6,000 of them in memory.  docs/dev/disk-format.md has the format.
  */
 #ifndef DUET_DUETCTL_REPORT_PACK_H
 #define DUET_DUETCTL_REPORT_PACK_H

@@ -40,7 +40,7 @@ refuse_retired (const struct volume_conf *pair)
   return fail_with (false,
                     "%s is retired, because it was removed from the cluster.  "
                     "Its data stays, and is outdated.  See \"A retired host\" "
-                    "in docs/recovery.md.",
+                    "in docs/problems.md.",
                     here);
 }
 
@@ -137,7 +137,7 @@ check_record (const struct cluster *cluster,
     complain ("the cluster's record needs a newer duet.  Upgrade this host.");
   else if (!cluster_record_has_host (&cluster->record, cluster->me))
     complain ("this machine is not among the cluster's hosts.  See \"Replace a "
-              "host\" in docs/cluster.md.");
+              "host\" in docs/operate.md.");
   else
     return true;
   return false;

@@ -40,7 +40,7 @@ answer_outdated (struct request *)
   gethostname (name, sizeof name - 1);
   return fail_with (EXIT_REFUSED,
                     "%s refuses this command of duet 0.8.  Upgrade the host "
-                    "that has sent or printed it; see docs/upgrading.md.",
+                    "that has sent or printed it; see docs/install.md.",
                     name);
 }
 

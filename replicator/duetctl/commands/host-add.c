@@ -49,7 +49,7 @@ add_destination (struct setup *setup, const char *destination)
       id == (known != NULL ? known->id : record_own_id ()) ||
       fail_with (false,
                  "%s has the name of a host, but is another machine.  See "
-                 "\"Replace a host\" in docs/cluster.md.",
+                 "\"Replace a host\" in docs/operate.md.",
                  destination);
   if (setup->change.facts.count == HOSTS_MAX)
     return fail_with (false, "a cluster has at most %d hosts.", HOSTS_MAX);

@@ -36,7 +36,7 @@ store_rooms (struct cluster *cluster, void *argument)
   if (old_host != NULL)
     return fail_with (false,
                       "%s has release 0.8 of duet, which ignores rooms.  "
-                      "Upgrade it first: see docs/upgrading.md.",
+                      "Upgrade it first: see docs/install.md.",
                       old_host);
   vector_foreach (name, setting->names) {
     int host = view_find_host (cluster, *name);

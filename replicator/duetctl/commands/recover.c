@@ -119,7 +119,7 @@ wait_available (const char *name, const struct volume_conf *conf)
     printf ("%s: this copy is current.\n", name);
   else
     complain ("%s: the node does not serve: %s.  See \"No whole copy\" in "
-              "docs/recovery.md.",
+              "docs/problems.md.",
               name, REASON_OF (&status));
   return available;
 }

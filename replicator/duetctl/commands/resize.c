@@ -30,7 +30,7 @@ show_next_steps (const struct node_status *node)
   printf (
     "the volume has %s now, %s; it had %s\n%s"
     "A device of duetctl attach grows by itself.  Other connected clients\n"
-    "keep the old size: docs/nbd-clients.md says how to change that.\n"
+    "keep the old size: docs/clients.md says how to change that.\n"
     "Then enlarge what is on the volume: partitions, LVM, resize2fs,\n"
     "xfs_growfs.\n",
     SIZE_OF (node->resize.to_bytes), alone ? "on this node" : "on both nodes",

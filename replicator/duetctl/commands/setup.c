@@ -182,7 +182,7 @@ check_new_text (struct setup *setup)
     status = apply_check (&setup->apply);
     if (status != EXIT_OK && has_lost_witness (setup))
       complain ("if the witness is lost, see \"If the witness and a host are "
-                "down\" in docs/failover.md.  Then run the setup again.");
+                "down\" in docs/problems.md.  Then run the setup again.");
   }
   if (status == EXIT_OK && !is_attempt (setup) &&
       setup->mode != SETUP_CONFIRMED &&

@@ -48,7 +48,7 @@ can_start (const char *volume, const struct volume_conf *conf)
     fail_with (false,
                "%s: not restarted, because its node runs without its pool.  "
                "Before you mount the pool, see \"Volumes on the system disk\" "
-               "in docs/pools.md.",
+               "in docs/NEWS.md.",
                volume);
 }
 

@@ -371,6 +371,6 @@ run_verify_repair (const struct command_line *line)
     "--repair overwrites blocks of one copy, and duet cannot know "
     "which copy is right.  Name the host with the right one: --from=%s "
     "or --from=%s, or --from=this on that host.  See \"Repair a "
-    "difference\" in docs/integrity.md.",
+    "difference\" in docs/problems.md.",
     here[0] != '\0' ? here : "HOST", there[0] != '\0' ? there : "PEER");
 }

@@ -7,7 +7,7 @@
 #define STEP(name) (1u << PHASE_STEP_##name)
 
 /* A phase without a step waits for a task, for another host, or for a command.
- * docs/architecture.md says which command finishes or cancels it.
+ * docs/dev/architecture.md says which command finishes or cancels it.
  */
 static const struct {
   const char *name;

@@ -157,6 +157,6 @@ old_pools_repair (bool is_new)
   if (is_new && pools_is_missing (NULL, POOL_DEFAULT, NULL))
     complain ("the file system of " DATA_FOLDER " is not mounted, so no node "
               "will start there.  See \"If a pool is not mounted\" in "
-              "pools.md.");
+              "problems.md.");
   return done;
 }

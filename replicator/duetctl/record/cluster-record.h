@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * cluster-record.h: the record of a cluster.  docs/disk-format.md describes its
- * keys.  A host is the text of its id.
+ * cluster-record.h: the record of a cluster.  docs/dev/disk-format.md describes
+ * its keys.  A host is the text of its id.
  *
  * Hosts of other releases change the same record.  So each "unknown" keeps the
  * keys that this release does not know.

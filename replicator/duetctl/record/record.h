@@ -2,7 +2,8 @@
 /*
  * record.h: the record of the pair, in pair.json beside pair.conf.  It says by
  * their ids which hosts and volumes belong to the pair.  Names and addresses
- * are attributes.  Only change/ writes it; docs/disk-format.md has the format.
+ * are attributes.  Only change/ writes it; docs/dev/disk-format.md has the
+ * format.
  *
  * No name or ssh_address in struct record is NULL, and no text belongs to it.
  */
@@ -16,7 +17,7 @@ enum { HOSTS_MAX = 8, RETIRED_MAX = 32, HOST_ADDRESSES = 5 };
 #define RECORD_FILE "pair.json"
 #define RECORD_RETIRED                                                        \
   "this host is retired, because another one has taken its place.  Its data " \
-  "stays, and is outdated.  See \"A retired host\" in docs/recovery.md."
+  "stays, and is outdated.  See \"A retired host\" in docs/problems.md."
 
 /* The pair's secrets.  The record has a hash or an id of each one, and 0
  * means that the pair has no such secret.

@@ -264,7 +264,7 @@ remote_check_caller (void)
     return fail_with (false,
                       "%s refuses the command, because the pair has retired "
                       "the calling host.  See \"A retired host\" in "
-                      "docs/recovery.md.",
+                      "docs/problems.md.",
                       name);
   if (callee != 0 && record_own_id () != 0 && callee != record_own_id ())
     return fail_with (false,
@@ -485,7 +485,7 @@ try_login (const char *peer_via, const struct conf_node *node)
     complain ("%s is running, but %s %s refuses the login from this machine, "
               "or the login takes too long.\n"
               "There, journalctl -u ssh shows why.  If the pair has retired "
-              "this machine, see \"A retired host\" in docs/recovery.md.",
+              "this machine, see \"A retired host\" in docs/problems.md.",
               node->name, peer_via, reach_address (node));
   else
     return PEER_AWAY;

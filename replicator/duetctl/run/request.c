@@ -84,7 +84,7 @@ void
 request_report_release (const char *host)
 {
   complain ("%s has an older release of duet, which cannot do this.  Upgrade "
-            "that host first; see docs/upgrading.md.",
+            "that host first; see docs/install.md.",
             host);
 }
 

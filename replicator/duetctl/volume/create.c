@@ -140,7 +140,7 @@ open_image (struct creation *creation)
 
 /* Connects to the volume once through this machine's proxy.  That selects the
  * first primary, which snapshots and resizes need.  With clients=any, the proxy
- * also needs this connection before it can fail over (docs/architecture.md,
+ * also needs this connection before it can fail over (docs/dev/architecture.md,
  * "Who may serve").
  */
 void

@@ -83,7 +83,7 @@ const char *arbiter_reason (const struct arbiter *arbiter);
  */
 const char *arbiter_write_refusal (const struct arbiter *arbiter);
 
-/* Convert between the value and its bytes in etcd, see docs/protocol.md.
+/* Convert between the value and its bytes in etcd, see docs/dev/protocol.md.
  * Return false if there is no memory, or if the bytes are invalid.
  */
 bool arbiter_format (const struct arbiter_value *value,

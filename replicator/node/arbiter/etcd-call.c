@@ -9,7 +9,7 @@
  * etcd cannot carry it out without the body.
  *
  * The size of each answer and the time of the call are limited (invariant I9 in
- * docs/architecture.md).
+ * docs/dev/architecture.md).
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -58,7 +58,8 @@ check_request (const struct core *core, uint32_t slot)
   if (holds)
     assert (ranges_held (core->ranges, slot));
   assert (r->used == (holds && write));
-  /* The region bit is durable before the data (I5 in docs/architecture.md). */
+  /* The region bit is durable before the data (I5 in docs/dev/architecture.md).
+   */
   if (write && (r->state == R_READY || r->state == R_RUNNING))
     assert (
       bitmaps_durable (core->bitmaps, r->changes.offset, r->changes.length));
@@ -158,7 +159,7 @@ check_generation (const struct core *core)
     assert (core->pause.resigning == RESIGN_REPORTED);
   if (core_may_serve (core)) {
     /* Only the primary serves, and never from a copy that may be outdated (I2
-     * and I7 in docs/architecture.md).
+     * and I7 in docs/dev/architecture.md).
      */
     assert (record->data == DATA_CURRENT);
     assert (!record->outdated);

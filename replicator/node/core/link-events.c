@@ -28,7 +28,7 @@
 
 /* If the link has just been lost or dropped, resets all state that depends on
  * it.  Operations on the data file that were started for the link may still run
- * until EV_LINK_DOWN (invariant I8 in docs/architecture.md).
+ * until EV_LINK_DOWN (invariant I8 in docs/dev/architecture.md).
  */
 void
 link_events_react (struct core *core)

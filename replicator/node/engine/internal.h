@@ -817,7 +817,7 @@ void engine_ask_arbiter_locked (struct engine *engine,
 /* A format string: %s is etcd's reason. */
 #define ENGINE_READ_ONLY_ETCD                                                \
   "etcd refuses writes, so neither node could take over: see \"etcd is the " \
-  "arbiter\" in docs/recovery.md (%s)"
+  "arbiter\" in docs/problems.md (%s)"
 
 #define ENGINE_SNAPSHOTS_LOST                                             \
   "snapshots of this node are lost, the volume is not affected: duetctl " \

@@ -222,7 +222,7 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
     engine_apply_frame (engine, frame, payload, may_apply);
   engine_apply_due (engine, last);
   /* A peer that requests answers and does not read them must not fill this
-   * node's memory (invariant I9 in docs/architecture.md).
+   * node's memory (invariant I9 in docs/dev/architecture.md).
    */
   if (atomic_load (&engine->unread) > ENGINE_UNREAD_MAX)
     return -1;

@@ -66,7 +66,7 @@ engine_warn_of_overruled_locked (const struct engine *engine,
       snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
                 "take --fence has overruled writes of this node, and only its "
                 "snapshot %s has them: save what you need, and delete the "
-                "snapshot; see \"Writes were overruled\" in docs/recovery.md",
+                "snapshot; see \"Writes were overruled\" in docs/problems.md",
                 list->list[i].label.name);
       return;
     }

@@ -15,7 +15,7 @@
 
 /* --------------------------------------------------------------- labels */
 
-/* The format is in docs/protocol.md. */
+/* The format is in docs/dev/protocol.md. */
 static void
 encode (const struct snapshot_info *info, uint8_t *to)
 {

@@ -6,7 +6,7 @@
  * Before a 64 KiB piece of the volume is written for the first time after the
  * newest snapshot, its old content is copied to the file of that snapshot.  So
  * a snapshot is read from its own file, from those of all newer ones, and from
- * the volume.  docs/disk-format.md describes the files.
+ * the volume.  docs/dev/disk-format.md describes the files.
  *
  * If the old content cannot be read, the piece is recorded as damaged, and the
  * write continues.  If it cannot be stored, enum snapshot_when_full decides.

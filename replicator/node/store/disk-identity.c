@@ -11,8 +11,8 @@
  *
  * The node's own writes must not look like a change.  Before a block is
  * written, the dirty bit of its region is durable (invariant I5 in
- * docs/architecture.md), and samples in such a region are ignored.  So one rule
- * is enough: the old samples of a dirty region must be removed from the
+ * docs/dev/architecture.md), and samples in such a region are ignored.  So one
+ * rule is enough: the old samples of a dirty region must be removed from the
  * superblock before the region's bit is cleared on disk.
  * identity_before_map_write ensures this, and may have to write a superblock
  * while clients wait.  This is rare, because store_poll removes such samples

@@ -4,10 +4,10 @@
  *
  * A generation is a period in which the primary and the set of current copies
  * do not change.  The proxy sends the last generation in each handshake, so
- * that a node with an older copy refuses to serve (docs/architecture.md, "Who
- * may serve").  This must also hold after a restart of the proxy.  So when a
- * node answers a request, the proxy passes the answer to the client only after
- * the session's generation is saved in the state file.
+ * that a node with an older copy refuses to serve (docs/dev/architecture.md,
+ * "Who may serve").  This must also hold after a restart of the proxy.  So when
+ * a node answers a request, the proxy passes the answer to the client only
+ * after the session's generation is saved in the state file.
  *
  * The caller writes the file, and reports when that is done.  The simulator
  * runs the same code.

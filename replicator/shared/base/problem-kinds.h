@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * problem-kinds.h: the kinds of problems.  The names appear in JSON and in the
- * subjects of mails, so they must not change.  docs/recovery.md explains
+ * subjects of mails, so they must not change.  docs/problems.md explains
  * them.
  */
 #ifndef DUET_PROBLEM_KINDS_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * checksum.h: the checksums of a copy's blocks, on disk and in the memory
- * that a node shares with its local proxy.  docs/disk-format.md has the layout.
+ * that a node shares with its local proxy.  docs/dev/disk-format.md has the
+ * layout.
  *
  * A chunk has the checksums of 64 blocks, and a page has 15 chunks.  Page 0 of
  * the file of checksums is its header.  The marks in the metadata have one bit

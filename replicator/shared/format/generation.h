@@ -33,7 +33,7 @@ struct gen_id {
   uint64_t id;
 };
 
-/* How a generation was created.  See the table in docs/architecture.md,
+/* How a generation was created.  See the table in docs/dev/architecture.md,
  * "Generations".
  */
 #define GEN_KINDS(X)                                           \
@@ -357,8 +357,8 @@ bool gen_can_discard (const struct gen_record *me,
 bool gen_loses_fork (const struct gen_record *me,
                      const struct gen_record *peer);
 
-/* Implements the table in docs/architecture.md, "Generations".  The verdict for
- * (A, B) mirrors the verdict for (B, A).
+/* Implements the table in docs/dev/architecture.md, "Generations".  The verdict
+ * for (A, B) mirrors the verdict for (B, A).
  *
  * Two copies may differ in size after an interrupted resize, and a blank copy
  * may be smaller.  The verdict ignores that, and applies once the smaller copy

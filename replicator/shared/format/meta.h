@@ -2,7 +2,7 @@
 /*
  * meta.h: encoding of the metadata file: two superblock slots and the
  * pages of the region map.  Pure: bytes in, bytes out.  The layout is
- * described at the head of meta.c and in docs/disk-format.md.
+ * described at the head of meta.c and in docs/dev/disk-format.md.
  */
 #ifndef DUET_CORE_META_H
 #define DUET_CORE_META_H

@@ -7,10 +7,8 @@
  * identifiers, and reasons.c includes it to define the texts.
  *
  * A comment above an entry adds what the message leaves out.  It also covers
- * the entries that follow without an empty line.  `make docs` copies all
- * entries to docs/messages.md, so a comment is Markdown.  A link to
- * "#heading" leads to messages.md if that page has the heading, and otherwise
- * to recovery.md.
+ * the entries that follow without an empty line.  `make docs` copies the
+ * entries with a comment to docs/problems.md, so a comment is Markdown.
  */
 
 /* --- Cloned clients */
@@ -41,7 +39,7 @@ ADVICE (SOLO_PEER_FAILED, "serving alone; the peer's disk has failed",
         "see the status of the peer")
 
 /* The volume has one current copy until the
- * [resync](#a-resync-makes-no-progress) ends. Keep this node running.
+ * [resync](#degraded) ends. Keep this node running.
  */
 REASON (SOLO_RESYNC, "serving alone; the peer is being brought up to date")
 
@@ -62,7 +60,7 @@ REASON (GENERATION_SAVING, "a new generation is being made durable")
 
 /* A disk or another program has changed a copy. Find out which, from the
  * application's data or the disks' logs. Then
- * [repair the difference](integrity.md#repair-a-difference).
+ * [repair the difference](#repair-a-difference).
  */
 ADVICE (SYNC_DIFFERENT,
         "both copies hold all acknowledged writes, but a comparison has found "
@@ -159,11 +157,11 @@ REASON (SERVE_RECOVER,
 
 REASON (SERVE_REMOVE_WITNESS,
         "; before promote, remove the witness as in \"If a copy needs its "
-        "lost peer\" in docs/failover.md")
+        "lost peer\" in docs/problems.md")
 
 REASON (SERVE_NO_WITNESS,
         "; start one of them, or see \"If the witness and a host are down\" "
-        "in docs/failover.md")
+        "in docs/problems.md")
 
 REASON (SERVE_CLUSTER_GIVE_UP,
         "; in a cluster, promote is refused: if the peer's host is lost, run "
@@ -171,7 +169,7 @@ REASON (SERVE_CLUSTER_GIVE_UP,
 
 REASON (SERVE_CLUSTER_NO_QUORUM,
         "; start the other hosts, or see \"etcd has no quorum\" in "
-        "docs/recovery.md")
+        "docs/problems.md")
 
 /* A disk was replaced while no client was connected. **Lost:** writes that only
  * the old disk had.
@@ -219,13 +217,13 @@ REASON (RESTORED_HERE,
         "a backup, and needs a resync from the peer")
 
 /* See [The data was
- * changed](#the-data-was-changed-while-the-node-was-stopped).
+ * changed](#changed-outside).
  */
 REASON (CHANGED_HERE,
         "another program may have changed this copy, so it needs a resync from "
         "the peer")
 
-/* Both copies stay as they are. See [upgrading](upgrading.md). */
+/* Both copies stay as they are. See [the news](NEWS.md). */
 ADVICE (PEER_OLD, "the peer runs a release of duet before 0.8",
         "stop its volumes, and upgrade it")
 
@@ -293,7 +291,7 @@ REASON (DISCARDED_WAITS,
         "this copy is outdated, and waits for a resync from the peer")
 
 /* The volume lacks the writes that this host acknowledged without its peer. A
- * [snapshot](recovery.md#writes-were-overruled) has them.
+ * [snapshot](#writes-were-overruled) has them.
  */
 REASON (OVERRULED,
         "this copy was overruled by take --fence on the other host, and waits "
@@ -351,7 +349,7 @@ ADVICE (DISK_HANGS, "the disk did not answer for ten times dead=",
         "check its disk.  When it answers again, this node is resynced "
         "automatically")
 
-/* See [Files were deleted under a node](#files-were-deleted-under-a-node). */
+/* See [files deleted](#files-deleted). */
 ADVICE (FILES_MISSING,
         "another program has deleted or replaced a file of this node",
         "leave this node running.  It saves the open file, and is then "
@@ -378,7 +376,7 @@ ADVICE (NO_WHOLE_HERE,
         "no copy is known to be whole, and the peer's copy is no better than "
         "this one",
         "run duetctl promote --force on this node; see \"No whole copy\" in "
-        "docs/recovery.md")
+        "docs/problems.md")
 
 /* With etcd, `promote --force` refuses a complete copy. **Lost:** all writes
  * since the peer continued alone.
@@ -391,7 +389,7 @@ ADVICE (NO_WHOLE_OUTDATED,
 ADVICE (NO_WHOLE_THERE,
         "no copy is known to be whole, and the peer's copy is the better one",
         "run duetctl promote --force on the peer; see \"No whole copy\" in "
-        "docs/recovery.md")
+        "docs/problems.md")
 
 /* --- Rollback */
 
@@ -448,7 +446,7 @@ REASON (PEER_STALLS,
 /* The handshake timed out. If this repeats, increase `dead=` on both nodes. */
 REASON (PEER_SLOW_TO_ANSWER, "the peer took too long to answer")
 
-/* The peer has detected a [protocol error](#protocol-errors). */
+/* The peer has detected a protocol error. */
 ADVICE (PEER_REFUSED, "the peer refused the link", "see the log of the peer")
 
 REASON (DISCARDED, "this copy was discarded")
@@ -762,7 +760,7 @@ ADVICE (
 REASON (MANUAL,
         "takeover=manual: to promote this backup, run duetctl promote --force")
 
-/* See [The copies have diverged](#the-copies-have-diverged). */
+/* See [The copies have diverged](#diverged). */
 REASON (DIVERGED, "both copies were written independently")
 
 /* The other node has the current data. Start it, and wait for the resync. */
@@ -910,11 +908,11 @@ REASON (GROWING, "the volume is being resized")
 ADVICE (ETCD_DECIDES,
         "with arbiter=etcd, the volume's key in etcd decides which copy is "
         "used",
-        "duetctl status on this host says what to do; see docs/failover.md")
+        "duetctl status on this host says what to do; see docs/problems.md")
 
 ADVICE (STORE_FAILED_FORCE, "this node's store has failed",
         "repair its disk and restart this node; see \"A disk has failed\" in "
-        "docs/recovery.md")
+        "docs/problems.md")
 
 REASON (FORCE_BLANK, "this node is blank, so it has nothing to serve")
 

@@ -5,8 +5,8 @@
  *
  * The caller of findings_note gives so many WORDS.  They take the places of $1
  * to $5 in the subject, the text and the advice.  An empty subject means the
- * volume that has the finding.  "make docs" copies the texts of the last
- * section to docs/messages.md.
+ * volume that has the finding.  docs/problems.md explains some texts of the
+ * last section.
  */
 
 /* --- The status of a node */
@@ -16,7 +16,7 @@ FINDING (FINDING_DEGRADED, 1, PROBLEM_DEGRADED, "", "$1")
 FINDING (FINDING_BEHIND_ETCD, 1, PROBLEM_ETCD, "", "$1")
 FINDING (FINDING_DIFFERENT, 1, PROBLEM_DIFFERENT, "",
          "$1 differ between the copies; see \"Repair a difference\" in "
-         "docs/integrity.md")
+         "docs/problems.md")
 FINDING (FINDING_BAD_BLOCKS, 1, PROBLEM_UNREADABLE, "",
          "$1 of this copy cannot be read; see \"verify\" in duetctl(1)")
 FINDING (FINDING_SINGLE_SNAPSHOTS, 1, PROBLEM_ONE_COPY, "",
@@ -31,7 +31,7 @@ FINDING (FINDING_NO_ARBITER, 1, PROBLEM_ETCD, "",
 FINDING (FINDING_KEY_REFUSED, 0, PROBLEM_KEY, "",
          "if another host has taken the place of this one, this one is "
          "retired.  Its data stays, and is outdated.  See \"A retired host\" "
-         "in docs/recovery.md")
+         "in docs/problems.md")
 FINDING (FINDING_RETURN_UNFINISHED, 3, PROBLEM_UNFINISHED, "",
          "its return from the mirror is unfinished.  Unless the command still "
          "runs, run at the mirror, with any HOST that is up: duetctl mirror "
@@ -62,7 +62,7 @@ FINDING (FINDING_NODE_SILENT, 1, PROBLEM_DOWN, "",
 FINDING (FINDING_NODES_SILENT, 2, PROBLEM_DOWN, "",
          "no node answers on $1 or $2: see duetctl host")
 FINDING (FINDING_STOPPED, 1, PROBLEM_STOPPED, "",
-         "no node serves it ($1).  See \"No node serves\" in docs/recovery.md")
+         "no node serves it ($1).  See \"No node serves\" in docs/problems.md")
 FINDING (FINDING_PROXY_STALLS, 1, PROBLEM_STALLED, "", "$1")
 FINDING (FINDING_PROXY_UNSTORED, 1, PROBLEM_UNSTORED, "", "$1")
 FINDING (FINDING_PROXY_HANGS, 1, PROBLEM_STALLED, "",
@@ -97,7 +97,7 @@ FINDING (FINDING_POOL_FAILED, 3, PROBLEM_POOL, "pool $1 on $2",
 FINDING (FINDING_WRONG_DATA, 3, PROBLEM_WRONG_DATA, "$1",
          "its disk has returned wrong bytes (checksum errors: $2, in $3).  "
          "Check the disk, its cable and the memory: see \"Checksum errors\" in "
-         "docs/daily.md")
+         "docs/problems.md")
 FINDING (FINDING_POOL_HALF_REPLACED, 2, PROBLEM_UNFINISHED, "pool $1 on $2",
          "the replacement of its disk is not complete",
          { ADVICE_CONTINUE_REPLACEMENT, "$1" })

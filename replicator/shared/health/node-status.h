@@ -209,7 +209,7 @@ bool node_status_resync (const struct node_status *status, uint64_t *done,
 
 /* ---------------------------------------------------------------- commands */
 
-/* docs/protocol.md has the commands.  An empty field is not sent. */
+/* docs/dev/protocol.md has the commands.  An empty field is not sent. */
 struct node_request {
   const char *command;
   const char *action; /* the key "do" */

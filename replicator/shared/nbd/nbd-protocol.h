@@ -29,7 +29,7 @@ enum nbd_option_code {
   NBD_OPT_STRUCTURED_REPLY = 8,
   NBD_OPT_LIST_META_CONTEXT = 9,
   NBD_OPT_SET_META_CONTEXT = 10,
-  NBD_OPT_DUET_ARENA = 0x64756574, /* "duet"; see docs/protocol.md */
+  NBD_OPT_DUET_ARENA = 0x64756574, /* "duet"; see docs/dev/protocol.md */
 };
 
 #define NBD_REP_ACK          UINT32_C (1)

@@ -104,7 +104,7 @@ succeeds alpha snapshot create mine old
 echo 'The timers need no command, and a missing share is a problem'
 succeeds alpha set old snapshots=daily=1 --yes
 succeeds alpha set old backups=daily=1 --yes
-as_documented backups alpha 'duetctl set backup-folder=/mnt/backup --yes'
+as_documented operate alpha 'duetctl set backup-folder=/mnt/backup --yes'
 for name in alpha beta; do
   on_machine $name systemctl is-active duet-{snapshots,backups}.timer
   on_machine $name systemctl start duet-{snapshots,backups}.service
@@ -117,9 +117,9 @@ done
 succeeds alpha snapshot delete "scheduled.$(snapshots_of old)" old
 succeeds alpha set old snapshots= --yes
 succeeds alpha set old backups= --yes
-as_documented backups alpha 'duetctl set snapshots=hourly=24,daily=14 --yes' \
+as_documented operate alpha 'duetctl set snapshots=hourly=24,daily=14 --yes' \
   's/hourly=24,daily=14/daily=3,weekly=2/'
-as_documented backups alpha 'duetctl set backups=daily=14,weekly=8 --yes' \
+as_documented operate alpha 'duetctl set backups=daily=14,weekly=8 --yes' \
   's/daily=14,weekly=8/daily=3,weekly=2/'
 for name in "${volumes[@]:3}"; do
   succeeds alpha create "$name" 1M

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The README and docs/cluster.md lead from the packages to a guest on three
+# The README and docs/operate.md lead from the packages to a guest on three
 # hosts.  It survives a power cut, a maintenance, and the replacement of a host.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/setup-functions.sh
@@ -44,18 +44,18 @@ all_is_well alpha beta gamma
 guest_runs
 
 echo 'A maintenance'
-as_documented cluster alpha 'duetctl host maintenance beta'
+as_documented operate alpha 'duetctl host maintenance beta'
 shut_down beta
 counts alpha vm1
 give_power beta
-as_documented cluster alpha 'duetctl host maintenance --wait'
+as_documented operate alpha 'duetctl host maintenance --wait'
 guest_runs
 
 echo 'A dead host is replaced'
 cut_power alpha
 lists gamma 'alpha: this host does not answer'
-as_documented cluster gamma 'duetctl host remove alpha'
-as_documented cluster gamma 'duetctl host add root@delta'
+as_documented operate gamma 'duetctl host remove alpha'
+as_documented operate gamma 'duetctl host add root@delta'
 all_is_well beta gamma delta
 guest_runs
 succeeds delta verify vm1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The recipes of docs/recovery.md work as they stand there in a cluster.  The
+# The recipes of docs/problems.md work as they stand there in a cluster.  The
 # client is on a host without a copy.  test-cluster-quorum has the recipes for
 # etcd, for several lost hosts and for a retired one.  test-cluster-spares has
 # those for superseded copies.
@@ -12,7 +12,7 @@ at ()
 {
   local command
   for command in "${@:2}"; do
-    as_documented recovery "$1" "$command"
+    as_documented problems "$1" "$command"
   done
 }
 
@@ -70,7 +70,7 @@ does gamma disk 'read -P 1 0 1M'
 echo 'Snapshots'
 succeeds gamma snapshot list disk --json
 id=$(jq -r '.snapshots[] | select (.name == "NAME") | .id' "$dir/says")
-as_documented recovery gamma 'duetctl snapshot delete ID disk' "s/ID/$id/"
+as_documented problems gamma 'duetctl snapshot delete ID disk' "s/ID/$id/"
 succeeds beta snapshot list disk --json
 ! grep -q "$id" "$dir/says" || fail 'the snapshot is still there'
 
@@ -252,7 +252,7 @@ at gamma 'systemctl stop duet@disk'
 does beta disk 'write -P 5 0 1M'
 at alpha 'systemctl stop duet@disk'
 on_machine alpha rm /var/lib/duet/disk.img.duet
-as_documented recovery alpha \
+as_documented problems alpha \
   'duetctl create rescued SIZE --from=/var/lib/duet/disk.img --format=raw' \
   s/SIZE/16M/
 at alpha 'duetctl delete disk --data' 'duetctl rename rescued disk'
@@ -263,10 +263,10 @@ echo 'A host is lost'
 cut_power alpha
 does beta disk 'write -P 6 0 1M'
 lists gamma 'alpha: this host does not answer'
-at gamma 'duetctl host remove alpha'
+as_documented operate gamma 'duetctl host remove alpha'
 on_machine beta sh -c 'cd /etc/duet
   tar -cf /root/old.tar pair.conf pair.applied pair.json cluster-logins.json'
-at gamma 'duetctl host add root@delta'
+as_documented operate gamma 'duetctl host add root@delta'
 all_is_well beta gamma delta
 does delta disk 'read -P 6 0 1M'
 

@@ -18,7 +18,7 @@ echo 'The pair grows'
 refused_at 1 'this is a pair' alpha move data
 refused_at 1 'nothing was changed' alpha host add root@gamma
 [ -z "$(ls "$(root_of gamma)/etc/duet")" ] || fail 'the refusal has left files'
-as_documented cluster alpha 'duetctl host add root@gamma'
+as_documented operate alpha 'duetctl host add root@gamma'
 set_in_pair gamma rebuild-after=5s
 wait_written 100
 stop_writer
@@ -45,7 +45,7 @@ is_on idle alpha,gamma
 all_is_well alpha gamma
 
 echo 'delta replaces alpha'
-as_documented cluster gamma 'duetctl host add root@delta'
+as_documented operate gamma 'duetctl host add root@delta'
 on_machine beta systemctl unmask -q --runtime duet@data duet@idle
 all_is_well beta
 on_machine gamma qemu-nbd --fork -r -f raw -k /run/guest \
@@ -58,7 +58,7 @@ succeeds beta create far 8M --to=gamma,delta
 "$BUILD/bench/load" "$(uri beta far)" seconds=3600 every=20000 &
 far_writer=$!
 tracked+=("$far_writer")
-as_documented cluster gamma 'duetctl host remove alpha'
+as_documented operate gamma 'duetctl host remove alpha'
 kill "$far_writer"
 wait "$far_writer"
 [ -z "$(files_of alpha)" ] || fail "$(files_of alpha)"

@@ -27,7 +27,7 @@ comes_back ()
   refused_at 4 "$1 is not back" alpha host maintenance --wait --timeout=1
   give_power "$1"
   on_machine "$1" systemctl stop duet-monitor.timer
-  as_documented cluster alpha 'duetctl host maintenance --wait'
+  as_documented operate alpha 'duetctl host maintenance --wait'
   succeeds "$1" wait insync data --timeout=0
   wait_for 30 "on_machine $1 duetctl history --from=$1 --json |
     jq -e '[.events[] | select(.kind == \"host\").text] |
@@ -92,7 +92,7 @@ for name in alpha beta gamma; do
 done
 set_in_pair alpha rebuild-after=15s
 all_is_well alpha beta gamma
-as_documented cluster alpha 'duetctl host maintenance beta'
+as_documented operate alpha 'duetctl host maintenance beta'
 refused_at 1 'beta is in maintenance' gamma create other 8M --to=gamma,beta
 refused_at 1 'node on alpha must restart, but .* in maintenance' \
   gamma set dead=9s --yes

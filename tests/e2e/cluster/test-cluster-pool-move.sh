@@ -53,7 +53,7 @@ refused_at 1 'beta has too little room, gamma lacks the pool' alpha move data \
 on_machine beta rm /srv/slow/other
 
 echo "$SECONDS s: both copies stay on their hosts"
-as_documented pools gamma 'duetctl move data --pool=slow'
+as_documented operate gamma 'duetctl move data --pool=slow'
 said 'sending its copy from beta to beta (pool slow)$'
 ! grep -q 'again\|cannot' "$dir/says" || fail 'the files were not the source'
 has_files {alpha,beta}:/srv/slow/duet/data.img

@@ -64,7 +64,7 @@ done
 refused_at 3 'no quorum' gamma create other 8M
 lists gamma 'cluster: .*no quorum'
 wait_written 100
-as_documented cluster beta 'duetctl host repair'
+as_documented problems beta 'duetctl host repair'
 all_is_well alpha beta gamma
 stop_writer
 
@@ -73,7 +73,7 @@ cut_power alpha beta
 refused_at 1 'no quorum' gamma host remove alpha beta --yes
 said 'add --force'
 await gamma data '.reason | test("etcd has no quorum")'
-as_documented cluster gamma 'duetctl host remove alpha beta --force'
+as_documented problems gamma 'duetctl host remove alpha beta --force'
 said 'FORGET lost'
 verify "$(uri gamma data)"
 start_paced_writer "$(uri gamma data)"

@@ -83,11 +83,11 @@ start_guest delta west
 echo "$SECONDS s: health names what depends on one room"
 refused_at 1 'small letters' alpha host set alpha --room=East
 refused_at 1 'beta has a copy of' alpha host set beta --room=witness
-as_documented cluster alpha 'duetctl host set alpha beta --room=east'
+as_documented install alpha 'duetctl host set alpha beta --room=east'
 verdict_is 1 "$(printf 'depends on one room %s; ' delta 'etcd in room east' \
   gamma)depends on one room room east" alpha
-as_documented cluster alpha 'duetctl host add root@epsilon --room=witness'
-as_documented cluster alpha 'duetctl host set gamma delta --room=west'
+as_documented install alpha 'duetctl host add root@epsilon --room=witness'
+as_documented install alpha 'duetctl host set gamma delta --room=west'
 succeeds gamma rebalance --yes
 cat "$dir/says"
 await_safe_rooms

@@ -11,12 +11,12 @@ printf '%s no\n' AllowTcpForwarding AllowStreamLocalForwarding \
   >> "$(root_of alpha)/etc/ssh/sshd_config"
 on_machine alpha sh -c 'systemctl reload ssh; sshd -T | grep "tcpforwarding no"'
 echo 'printf "duet-relay {"' > "$(root_of alpha)/root/.bashrc"
-as_documented cluster alpha 'duetctl setup root@beta root@gamma' 's/$/ --yes/'
+as_documented install alpha 'duetctl setup root@beta root@gamma' 's/$/ --yes/'
 succeeds gamma host
 [ "$(grep -c 'up .* member' "$dir/says")" = 3 ] || fail "$(cat "$dir/says")"
 
 echo 'Placement'
-as_documented cluster gamma 'duetctl create data 10G --to=alpha,beta' s/10G/64M/
+as_documented operate gamma 'duetctl create data 10G --to=alpha,beta' s/10G/64M/
 is_on data alpha,beta
 succeeds gamma create vm-7-disk-0 8M --to=gamma,beta
 succeeds gamma create vm-7-disk-1 8M
@@ -65,7 +65,7 @@ echo 'Moves, while a client writes'
 start_paced_writer "$(uri gamma data)"
 refused_at 1 'in use' beta delete data --data --yes
 refused_at 1 'in use' alpha rename data other
-as_documented cluster alpha 'duetctl move data --from=beta --to=gamma'
+as_documented operate alpha 'duetctl move data --from=beta --to=gamma'
 is_on data alpha,gamma
 [[ ! $(files_of beta) =~ data|superseded ]] || fail "$(files_of beta)"
 wait_written 100
@@ -95,7 +95,7 @@ refused_at 1 'gamma lacks the pool' gamma move quick
 mount_pool beta /srv/other 64
 refused_at 1 'folder on beta cannot change' beta pool add fast beta:/srv/other
 mount_pool gamma /srv/fast 17
-as_documented pools alpha 'duetctl pool add slow gamma:/mnt/slow' \
+as_documented install alpha 'duetctl pool add slow gamma:/mnt/slow' \
   's,slow g.*,fast gamma:/srv/fast,'
 refused_at 1 'gamma has too little room' gamma move quick
 # The host that creates a volume has no room for it to grow.

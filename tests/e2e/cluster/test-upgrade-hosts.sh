@@ -61,7 +61,7 @@ on_machine gamma systemctl kill --signal=CONT 'duet-witness-*'
 [ "$(outdated alpha)" = bin/etcd ] || fail "$(outdated alpha)"
 [[ $(outdated beta) = *duet-plugin* ]] || fail 'the upgrade has continued'
 
-as_documented upgrading alpha 'duetctl upgrade --hosts'
+as_documented install alpha 'duetctl upgrade --hosts'
 said '^All hosts run'
 for name in "${hosts[@]}"; do
   wait_for 10 "[ -z \"\$(outdated $name)\" ]" || fail "$(outdated "$name")"

@@ -6,10 +6,10 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/missing-pool-functions.sh
 
-# run_documented START: runs the block of pools.md that begins with START.
+# run_documented START: runs the block of NEWS.md that begins with START.
 run_documented ()
 {
-  on_guest "$(sed -n "/^    $1/,/^\$/s/^    //p" docs/pools.md |
+  on_guest "$(sed -n "/^    $1/,/^\$/s/^    //p" docs/NEWS.md |
               sed s/VOLUME/vm/g)"
 }
 

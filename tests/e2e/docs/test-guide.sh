@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands of docs/guide.md work as they stand there: on one machine, and
-# on two nodes and a client, of which one node loses its power.  Those for a
-# kernel with nbd run in test-kernel-guide.
+# The README's two nodes and docs/by-hand.md work as written: on one machine,
+# and on two hosts and a client, of which one host loses its power.  The
+# commands for a kernel with nbd run in test-kernel-guide.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/guide-functions.sh
 
 [ -z "$SAN" ] || skip 'the packages are not sanitized'
-require_command dpkg-buildpackage dh psktool nbdfuse mkfs.ext4 losetup
+require_command dpkg-buildpackage dh psktool nbdfuse mkfs.ext4 losetup fio \
+  qemu-img
 [ -e /dev/fuse ] && losetup --find > /dev/null 2>&1 ||
   skip 'no FUSE or no loop devices here'
 
@@ -43,7 +44,7 @@ while not os.path.exists("/tmp/upgraded"):
 after_cut () { write_cut; }
 after_return () { read_cut; }
 
-blocks_of docs/guide.md "$dir/guide"
+blocks_of_guide "$dir/guide"
 copy_sources
 make_machines alpha beta gamma
 make_scp

@@ -46,9 +46,9 @@ for node in a b; do
   wait_grep 'duet: etcd refuses writes' "$dir/$node.log" || fail 'no log line'
 done
 
-# As docs/recovery.md says.
+# As docs/problems.md says.
 ask_member e1 del junk --prefix
 within e1 env "ETCDCTL_ENDPOINTS=http://${address[e1]}:2379" bash -e -c \
-  "$(sed -n '/export ETCDCTL_API/,/^$/p' docs/recovery.md)"
+  "$(sed -n '/export ETCDCTL_API/,/^$/p' docs/problems.md)"
 has_writable true
 wait_for 5 "grep -q 'duet: etcd accepts writes again' '$dir/a.log'"

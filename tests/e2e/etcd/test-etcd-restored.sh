@@ -20,7 +20,7 @@ nbdsh ()
   within c1 timeout 600 /usr/bin/python3 -m nbd -u "$1" -c "$2"
 }
 
-# counter_at FILE OFFSET: prints a write counter; see docs/disk-format.md.
+# counter_at FILE OFFSET: prints a write counter; see docs/dev/disk-format.md.
 counter_at ()
 {
   od -A n -t u4 -j $((16384 + $2)) -N 4 "$dir/$1"

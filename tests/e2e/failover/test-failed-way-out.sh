@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The only current copy fails.  After a failed fdatasync, a restart is enough.
-# A damaged copy waits for duetctl promote --force, as in docs/recovery.md: the
+# A damaged copy waits for duetctl promote --force, as in docs/problems.md: the
 # command refuses the worse copy, and names the ranges in doubt.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/writer-functions.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands of docs/failover.md work as they stand there: a pair gets a
+# The manual's commands for a witness work as they stand there: a pair gets a
 # witness, a host loses its power, and then a host and the witness do.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
@@ -22,7 +22,9 @@ after_cut ()
 
 after_return () { on_beta 'read -P 7 0 1M'; }
 
-blocks_of docs/failover.md "$dir/ha"
+blocks_of_sections "$dir/ha" 'install#A witness' \
+  'problems#Replace the witness' 'problems#The current copy is lost' \
+  'problems#If the witness and a host are down' 'install#Remove the witness'
 start_these_hosts 'alpha beta gamma'
 on_machine alpha duetctl create disk 16M --peer-via=ssh
 run_blocks "$dir/ha"

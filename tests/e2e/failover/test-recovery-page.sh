@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands of docs/recovery.md work as they stand there: after a power
+# The commands of docs/problems.md work as they stand there: after a power
 # failure, with a new disk, without a client, and with diverged copies.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
@@ -12,7 +12,7 @@ at ()
 {
   local command
   for command in "${@:2}"; do
-    as_documented recovery "$1" "$command"
+    as_documented problems "$1" "$command"
   done
 }
 
@@ -50,7 +50,7 @@ use alpha 'read -P 2 0 1M'
 # Snapshots; no whole copy.
 id=$(on_machine alpha duetctl snapshot list disk --json |
        jq -r '.snapshots[] | select (.name == "NAME") | .id')
-as_documented recovery alpha 'duetctl snapshot delete ID disk' "s/ID/$id/"
+as_documented problems alpha 'duetctl snapshot delete ID disk' "s/ID/$id/"
 duetctl_at beta snapshot list disk --json
 ! grep -q "$id" "$dir/says" || fail 'the snapshot is still there'
 at alpha \

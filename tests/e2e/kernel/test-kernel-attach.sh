@@ -29,9 +29,9 @@ in_guest 'mkswap /dev/duet/disk && swapon /dev/duet/disk'
 in_guest 'wait_until 20 "grep swap.space /run/attachment.log"'
 in_guest 'wait_until 20 "! grep nbd /proc/swaps"'
 
-# The command of recovery.md zeroes exactly one block.
+# The command of problems.md zeroes exactly one block.
 in_guest 'tr "\0" x < /dev/zero | head -c 12288 > /dev/duet/disk'
-in_guest "OFFSET=4096; $(grep -o 'dd if=/dev/zero .*' docs/recovery.md)"
+in_guest "OFFSET=4096; $(grep -o 'dd if=/dev/zero .*' docs/problems.md)"
 in_guest 'head -c 12288 /dev/duet/disk | tr -d x | wc -c'
 [ "$said" = 4096 ] || fail "$said bytes were overwritten"
 

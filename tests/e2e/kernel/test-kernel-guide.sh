@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# docs/guide.md with a kernel as the client: what it does with /dev/nbd0 on
+# docs/by-hand.md with a kernel as the client: what it does with /dev/nbd0 on
 # gamma works as it stands there, while alpha loses its power.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/kernel-functions.sh
@@ -59,7 +59,7 @@ after_cut ()
 after_return () { :; }
 after_newer () { :; }
 
-blocks_of docs/guide.md "$dir/guide"
+blocks_of_guide "$dir/guide"
 # Seen by test-guide; the proxy is not gamma's here.
 for block in "$dir"/guide/*.at; do
   grep -qx alone "$block" ||
@@ -75,4 +75,9 @@ run_blocks "$dir/guide"
 in_guest 'duetctl attach disk'
 in_guest 'mount /dev/duet/disk /srv/disk && [ -s /srv/disk/log ]'
 in_guest 'umount /srv/disk && duetctl detach disk'
+
+# The README's commands for nbd-client, with the socket of this proxy.
+code_of README.md 'Two nodes and a proxy' | grep /dev/nbd0 > "$dir/nbd-client"
+in_guest 'cd /run/duetproxy'
+run_kernel_block "$dir/nbd-client"
 stop_guest

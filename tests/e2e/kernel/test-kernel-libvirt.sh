@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands in docs/libvirt.md work as written.  A libvirt guest on a volume
+# The commands in docs/clients.md work as written.  A libvirt guest on a volume
 # is started, and is live-migrated between two hosts while it writes.  The
 # migration also works if a node dies during it, after a cancelled one, and
 # beside the hook that users of 0.8 have copied to /etc.  If the guest's host
@@ -37,7 +37,7 @@ after_return ()
   counts alpha vm1
 }
 
-blocks_of docs/libvirt.md "$dir/libvirt"
+blocks_of_sections "$dir/libvirt" clients#libvirt
 start_hosts peer-via=ssh
 for name in alpha beta; do
   on_machine "$name" bash -e -c '

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A pool on LUKS, as in docs/pools.md.  The disk contains neither the data of a
-# volume nor that of its snapshot in plain text.  A locked pool is refused, and
-# an unlocked one has its data again.
+# A pool on LUKS, as in docs/install.md.  The disk contains neither the data of
+# a volume nor that of its snapshot in plain text.  A locked pool is refused,
+# and an unlocked one has its data again.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/kernel-functions.sh
 

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # guide-functions.sh: the commands of a document, run as they stand there;
-# and for those of docs/guide.md and docs/failover.md machines of their own.
+# and machines of their own for them.
 # Sourced after functions.sh.
 #
-# Commands are the blocks that are indented by four columns.  Above each of
-# those in these two stands where it is run, as a comment:
+# Commands are the blocks that are indented by four columns.  A comment above
+# a block says where it is run:
 #
 #   <!-- at here -->          in a copy of the sources
 #   <!-- at alone -->         there, with a network, processes and mounts of
@@ -24,6 +24,41 @@
 code_of ()
 {
   sed -n "/^##* $2\$/,/^##* [^R]/s/^    //p" "$1"
+}
+
+# section_of PAGE HEADING: prints that section of the manual, up to the next
+# heading of any level.
+section_of ()
+{
+  awk -v wanted="$2" '
+    /^#+ / { inside = substr ($0, index ($0, " ") + 1) == wanted }
+    inside { print; found = 1 }
+    END { exit !found }' "docs/$1.md" || fail "$1.md has no section $2" >&2
+}
+
+# blocks_of_sections FOLDER PAGE#HEADING...: blocks_of these sections, in this
+# order.
+blocks_of_sections ()
+{
+  local section
+  for section in "${@:2}"; do
+    section_of "${section%%#*}" "${section#*#}"
+  done > "$1.md"
+  blocks_of "$1.md" "$1"
+}
+
+# blocks_of_guide FOLDER: the README's two nodes, docs/by-hand.md, which goes on
+# from there, and a snapshot of that volume.  nbd-client needs a kernel with
+# nbd; see test-kernel-guide.
+blocks_of_guide ()
+{
+  {
+    section_of ../README 'Two nodes and a proxy' |
+      sed '/^<!-- needs the module nbd/,/^$/d'
+    cat docs/by-hand.md
+    section_of operate 'Take a snapshot'
+  } > "$1.md"
+  blocks_of "$1.md" "$1"
 }
 
 # blocks_of FILE FOLDER: each block becomes FOLDER/NUMBER with its commands

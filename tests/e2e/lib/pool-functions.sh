@@ -137,13 +137,13 @@ replace_dead_disk ()
     "$(root_of beta)/run/duet-world.json" ||
     fail "$(cat "$(root_of beta)/run/duet-world.json")"
 
-  as_documented recovery beta 'duetctl pool replace default' "$places"
+  as_documented operate beta 'duetctl pool replace default' "$places"
   said "Unmount $mount"
-  as_documented recovery beta 'umount /var/lib/duet' "$places"
+  as_documented operate beta 'umount /var/lib/duet' "$places"
   succeeds beta pool replace "$pool"
   said 'mount a new file system'
   mount_new_disk beta "$mount" "$3"
-  as_documented recovery beta 'duetctl pool replace default' "$places"
+  as_documented operate beta 'duetctl pool replace default' "$places"
   said 'the replacement is complete'
   [ "$(grep -c 'in sync, with all snapshots' "$dir/says")" = ${#volumes[@]} ] ||
     fail "$(cat "$dir/says")"

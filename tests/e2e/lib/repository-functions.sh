@@ -45,6 +45,6 @@ upload ()
 # They upgrade only one host, because the tests want mixed releases.
 upgrading_commands ()
 {
-  sed -n "/^## $1/,/^## /s/^    //p" docs/upgrading.md |
+  sed -n "/^## $1/,/^## /s/^    //p" docs/install.md |
     sed 's,URL,file:/srv/repository,; s/upgrade --hosts/upgrade/' | grep .
 }

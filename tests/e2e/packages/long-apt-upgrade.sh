@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Two hosts install release 0.8 from a signed repository, and become a pair.
-# The commands of docs/upgrading.md upgrade one host after the other.  A client
+# The commands of docs/install.md upgrade one host after the other.  A client
 # keeps its connection meanwhile, and loses no write.  A volume that was set up
 # by hand, with an open NBD port, restarts with its old defaults.
 . "$(dirname "$0")/../lib/functions.sh"

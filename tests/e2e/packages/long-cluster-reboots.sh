@@ -78,7 +78,7 @@ nothing_has_happened alpha
 for name in "${all[@]}"; do
   echo "$name restarts"
   other=${next[$name]}
-  as_documented cluster "$other" 'duetctl host maintenance beta' "s/beta/$name/"
+  as_documented operate "$other" 'duetctl host maintenance beta' "s/beta/$name/"
   for guest in "${!host_of[@]}"; do
     [ "${host_of[$guest]}" = "$name" ] || continue
     said "^  $guest\$"
@@ -96,7 +96,7 @@ for name in "${all[@]}"; do
     ! sleep 2" ||
     fail "$(on_machine "$other" duetctl list)"
   give_power "$name"
-  as_documented cluster "$other" 'duetctl host maintenance --wait'
+  as_documented operate "$other" 'duetctl host maintenance --wait'
   nothing_has_happened "$name"
 done
 all_is_well "${all[@]}"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The steps of docs/upgrading.md upgrade a pair with a witness, and a cluster,
+# The steps of docs/install.md upgrade a pair with a witness, and a cluster,
 # from 0.8.  A guest writes on each host meanwhile, and sees no error.  While
 # the hosts have different releases, each has its health and a maintenance.  A
 # cluster also creates and deletes volumes then, and a pair refuses that.

@@ -78,7 +78,7 @@ examples=$dir/root/usr/share/doc/nbdkit-plugin-duet/examples
   "$examples/libvirt-disk.xml"
 
 # So is the line for /etc/fstab.
-sed -n 's|^    \(/dev/duet/.* 0 2\)$|\1|p' docs/nbd-clients.md > "$dir/fstab"
+sed -n 's|^    \(/dev/duet/.* 0 2\)$|\1|p' docs/clients.md > "$dir/fstab"
 findmnt --verify --tab-file "$dir/fstab" > "$dir/fstab.out" 2>&1 ||
   grep -q '^0 parse errors' "$dir/fstab.out" || fail "$(cat "$dir/fstab.out")"
 SYSTEMD_FSTAB=$dir/fstab \

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # A host installs and upgrades duet from the result of `make repository`, with
-# the commands of docs/upgrading.md.  apt refuses a changed package, a changed
+# the commands of docs/install.md.  apt refuses a changed package, a changed
 # index and another key.  A refused `make repository` changes nothing.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/setup-functions.sh

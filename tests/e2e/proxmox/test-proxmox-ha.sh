@@ -10,7 +10,7 @@
 . tests/e2e/lib/proxmox-functions.sh
 
 [ -z "${HA_SRC:-}" ] || [ -d "$HA_SRC/.git" ] ||
-  fail "$HA_SRC is missing: clone it as docs/testing.md shows"
+  fail "$HA_SRC is missing: clone it as docs/dev/testing.md shows"
 start_three_hosts
 cluster_has alpha beta gamma
 perl=$hosts_dir/perl

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The QMP commands in docs/nbd-clients.md enlarge the disk of a running virtual
+# The QMP commands in docs/clients.md enlarge the disk of a running virtual
 # machine, after the volume has grown.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
@@ -39,7 +39,7 @@ wait_primary
 ctl "$first" resize 96M || fail "$(cat "$dir/says")"
 
 # Run the document's commands, with this test's socket and size.
-sed -n '/^### Enlarge/,/^##/s/^    {/{/p' docs/nbd-clients.md |
+sed -n '/^### Enlarge/,/^##/s/^    {/{/p' docs/clients.md |
   sed "s|/run/duetproxy/disk.sock|$dir/proxy.sock|
        s|549755813888|$((96 << 20))|" \
   > "$dir/commands"

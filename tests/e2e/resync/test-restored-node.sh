@@ -38,7 +38,7 @@ has ()
 }
 
 # count_of NAME: prints the write counter of NAME that its peer has stored.  See
-# docs/disk-format.md.
+# docs/dev/disk-format.md.
 count_of ()
 {
   od -A n -t u4 -j $((16384 + 4088)) -N 4 "$dir/$(peer_of "$1").img.duet"
@@ -96,7 +96,7 @@ identical
 
 # Restore only the data.  After a switchover, the old primary stores samples
 # (block hashes) of its last writes.  The samples identify the data; see
-# docs/disk-format.md.
+# docs/dev/disk-format.md.
 knows ()
 {
   od -A n -v -t u8 -w16 -j $((1528 + $2)) -N 256 "$dir/$1.img.duet" |

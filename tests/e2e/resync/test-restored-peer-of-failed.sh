@@ -7,7 +7,7 @@
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/writer-functions.sh
 
-# counter FILE OFFSET: prints a write counter; see docs/disk-format.md.
+# counter FILE OFFSET: prints a write counter; see docs/dev/disk-format.md.
 counter ()
 {
   od -A n -t u4 -j $((16384 + $2)) -N 4 "$dir/$1"

@@ -84,8 +84,8 @@ done
 
 # The results fill every block of the documentation.  DRBD takes too long for
 # this test, so its part is first missing, and then made up.
-mkdir -p "$dir/pages/docs/plots"
-for page in README.md docs/performance.md; do
+mkdir -p "$dir"/pages/{bench,docs/plots}
+for page in README.md docs/performance.md bench/README.md; do
   sed '/^<!-- From bench/,/^<!-- end/{/^<!--/!d}' $page > "$dir/pages/$page"
 done
 skipped=$(jq -r 'first (("disk", "limits", "hosts", "mirror", "drbd")
@@ -105,8 +105,8 @@ if jq -e '.jobs.jobs["write-32"].mirror and
   all (.skipped | not))' "$dir/out/results.json" > /dev/null; then
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
   grep -q '^| block device, one writer | 0.25 ' \
-    "$dir/pages/docs/performance.md" || fail 'the rate of DRBD is missing'
-  ! grep -A 1 '^<!-- From' "$dir"/pages/{.,docs}/*.md |
+    "$dir/pages/bench/README.md" || fail 'the rate of DRBD is missing'
+  ! grep -A 1 '^<!-- From' "$dir"/pages/{.,docs,bench}/*.md |
     grep '<!-- end' || fail 'a block is empty'
   diff <(ls docs/plots) <(ls "$dir/pages/docs/plots")
 else

@@ -47,8 +47,8 @@ refused_at 1 'vm: its copies differ' beta pool replace default
 refused_at 5 'sent again' beta verify vm --repair --from=alpha
 kept=$(snapshots)
 said "the snapshot $kept has the old content"
-as_documented integrity alpha 'duetctl switchover vm1 --to=alpha' s/vm1/vm/
-as_documented integrity alpha \
+as_documented problems alpha 'duetctl switchover vm1 --to=alpha' s/vm1/vm/
+as_documented problems alpha \
   'duetctl backup before-repair.TIME old.qcow2 vm1' \
   "s/vm1/vm/; s/before-repair.TIME /$kept \/root\//"
 on_machine alpha qemu-io -r -c 'read -P 7 0 4M' /root/old.qcow2

@@ -20,10 +20,10 @@ try ()
   refused_at 1 'no data of a deleted volume' "$at" purge vm4 --yes
   succeeds "$at" delete vm4 --force --yes
 
-  as_documented volumes "$at" 'duetctl list --deleted'
+  as_documented operate "$at" 'duetctl list --deleted'
   said '^vm4 *slow *6 MiB .* alpha,beta *0 min ago$'
   refused_at 1 'duetctl undelete vm4' "$at" create vm4 4M --pool=slow
-  as_documented volumes "$at" 'duetctl undelete vm4'
+  as_documented operate "$at" 'duetctl undelete vm4'
   does "$at" vm4 'read -P 2 5M 64k'
   succeeds "$at" wait insync vm4 --snapshots --timeout=60
   succeeds "$at" snapshot list vm4
@@ -42,7 +42,7 @@ try ()
   does "$at" vm4 'write -P 3 0 64k'
   refused_at 1 'another volume has this name' "$at" undelete vm4
   refused_at 1 'nothing was changed' "$at" purge vm4
-  as_documented volumes "$at" 'duetctl purge vm4 --yes'
+  as_documented operate "$at" 'duetctl purge vm4 --yes'
   for name in alpha beta; do
     ! on_machine $name find /srv/slow -name 'vm4*' | grep . || fail 'it stays'
   done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands of the README and of docs/volumes.md work as written, on two
+# The commands of the README and of docs/operate.md work as written, on two
 # fresh machines.  A guest and a mounted file system keep working when the other
 # host loses power, and continue there when their own host does.  No port is
 # assigned twice.  If one host refuses a volume, the other keeps nothing of it.
@@ -69,7 +69,9 @@ after_return ()
   counts beta vm1
 }
 
-blocks_of docs/volumes.md "$dir/volumes"
+blocks_of_sections "$dir/volumes" 'operate#Create volumes' \
+  'operate#If a host fails' 'operate#Snapshots of several volumes' \
+  'operate#Change the settings' operate#Write-back 'operate#Delete a volume'
 make_packages
 start_new_hosts alpha beta
 make_disk "$(root_of alpha)/root/disk.qcow2"

@@ -4,7 +4,7 @@
 
 Runs virtual machines on duet with Proxmox VE's own qm and HA manager, on three
 test hosts with Debian 13.  PACKAGES is the folder with duet's packages.  The
-logs go to PACKAGES/../machines.  docs/testing.md lists the CLONES."""
+logs go to PACKAGES/../machines.  docs/dev/testing.md lists the CLONES."""
 import os
 import re
 import signal

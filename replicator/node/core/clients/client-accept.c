@@ -5,7 +5,7 @@
  * trip to the peer, a switchover, or a new solo generation.
  *
  * An accepted session belongs to the present generation and ends with it
- * (invariants I2 and I7 in docs/architecture.md).
+ * (invariants I2 and I7 in docs/dev/architecture.md).
  *
  * The rules of arbiter=client, where a proxy "shows" (sends in its export name)
  * the newest generation in which it was served:

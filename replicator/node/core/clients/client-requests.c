@@ -194,7 +194,7 @@ awaits_failover (const struct core *core, const struct request *r)
  * postponed while the request's local I/O is running.  It is also postponed
  * while the request waits for the peer, until the peer acknowledges it or the
  * link is lost.  If the range were unlocked earlier, a reader could see data
- * that a failover undoes (invariant I3 in docs/architecture.md).
+ * that a failover undoes (invariant I3 in docs/dev/architecture.md).
  */
 static void
 abort_request (struct core *core, uint32_t slot, int error)

@@ -25,8 +25,8 @@
  *   - a node that has lost its peer syncs its store before it goes solo.
  *     Otherwise it could lose writes that the peer's outdated copy still has;
  *   - a region bit is cleared only when both nodes have flushed after the last
- *     write there (invariant I5 in docs/architecture.md).  So each lost write
- *     is in a region with a set bit.
+ *     write there (invariant I5 in docs/dev/architecture.md).  So each lost
+ *     write is in a region with a set bit.
  */
 #include "core/internal.h"
 #include "core/state/action.h"

@@ -2,8 +2,8 @@
 /*
  * active-regions.c: clears the bits of regions that have not been written for a
  * while and that are durable on both nodes (invariant I5 in
- * docs/architecture.md).  The primary clears them first, then tells the backup.
- * Only this file changes core->clearing.
+ * docs/dev/architecture.md).  The primary clears them first, then tells the
+ * backup.  Only this file changes core->clearing.
  *
  * The first write to a region waits for a sync of the region map on each node.
  * So where a client writes to many regions, that sync also sets the bits of

@@ -217,7 +217,7 @@ reply (struct core *core)
 }
 
 /* Issues the writes of the next frames whose region bits are durable (invariant
- * I5 in docs/architecture.md).
+ * I5 in docs/dev/architecture.md).
  */
 static void
 apply_frames (struct core *core)

@@ -5,8 +5,8 @@
  * the acknowledgements.
  *
  * A dirty bit is cleared only by an acknowledgement (invariant I6 in
- * docs/architecture.md).  When the link is lost, data_send_link_lost sets the
- * bits of all frames that were not acknowledged.
+ * docs/dev/architecture.md).  When the link is lost, data_send_link_lost sets
+ * the bits of all frames that were not acknowledged.
  */
 #include "core/clients/flush.h"
 #include "core/internal.h"

@@ -11,9 +11,9 @@
  *
  * The former primary's copy needs a resync even if all its system calls return
  * a moment later.  Those calls may have changed the data after the peer took
- * over (invariants I1 and I8 in docs/architecture.md).  The node links again
- * when the last of them has returned.  If none had an error, the resync covers
- * only the dirty regions.
+ * over (invariants I1 and I8 in docs/dev/architecture.md).  The node links
+ * again when the last of them has returned.  If none had an error, the resync
+ * covers only the dirty regions.
  *
  * After the same time, a backup ends the link.  The primary cannot always
  * detect such a disk: the page cache accepts writes while an fdatasync hangs.

@@ -6,7 +6,7 @@
  * When the primary begins to save the bits for a write, it sends WIRE_PREPARE.
  * The backup saves its own bits, and answers WIRE_PREPARED.  These frames only
  * save time: each node still checks its own bits before it writes (invariant I5
- * in docs/architecture.md).
+ * in docs/dev/architecture.md).
  *
  * The backup stores data frames in order.  So if its disk is the slower one, a
  * frame that waits there for a bit delays all later frames.  If clients write

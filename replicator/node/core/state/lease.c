@@ -8,7 +8,7 @@
  * answered.  The backup counts grace_ms, which is longer, from the moment at
  * which it answered.  So the primary has stopped before the backup serves,
  * whatever happens to the frames in between (invariants I2 and I3 in
- * docs/architecture.md).
+ * docs/dev/architecture.md).
  *
  * The backup need not wait if the primary has resigned: by a BYE, a hello on a
  * new link, a granted switchover, or by closing the connection.  A node resigns

@@ -72,7 +72,7 @@ role_is_serving (const struct core *core)
 }
 
 /* May requests start, and may their replies be sent?  This enforces invariants
- * I2 and I7 in docs/architecture.md.
+ * I2 and I7 in docs/dev/architecture.md.
  */
 bool
 core_may_serve (const struct core *core)

@@ -14,7 +14,7 @@
  * search passes a clean GiB in one step.
  *
  * Invariant (bitmaps_check): a marked chunk lies in a region whose bit is set
- * (I5 in docs/architecture.md).
+ * (I5 in docs/dev/architecture.md).
  *
  * Pure: no I/O, no threads, no allocation after bitmaps_new.  For bitmaps_grow,
  * the caller allocates larger arrays.

@@ -5,7 +5,7 @@
  *   region map   One bit per region (4 MiB by default), on disk.  It is set
  *                before the first write to the region.  So after a crash,
  *                each difference is in a region with a set bit
- *                (invariant I5 in docs/architecture.md).
+ *                (invariant I5 in docs/dev/architecture.md).
  *   compare map  One bit per chunk (256 KiB).  If it is set, the node does not
  *                know which blocks of the chunk differ, so it compares hashes.
  *   block map    One dirty bit per 4 KiB block, which must be sent to the
@@ -187,7 +187,7 @@ bool bitmaps_pages_urgent (const struct bitmaps *bitmaps);
 /* ------------------------------------------ dirty bits and compare bits */
 
 /* Sets the dirty bits of all blocks that the range touches, and their region
- * bits (invariant I5 in docs/architecture.md).
+ * bits (invariant I5 in docs/dev/architecture.md).
  */
 void bitmaps_dirty (struct bitmaps *bitmaps, uint64_t offset, uint64_t length);
 
