@@ -155,7 +155,7 @@ groups:
           description: >-
             Only one node has these snapshots, so they are unavailable if it
             fails. duetctl status names them. The other node receives them if it
-            is in sync and has room.
+            is in sync and has space.
 
       - alert: DuetSnapshotsLost
         expr: duet_snapshots_lost > 0

@@ -99,7 +99,7 @@ static void
 put_mirrors (struct metrics *m, const struct volume_rows *rows)
 {
   metrics_family (m, METRICS_GAUGE, "duet_volume_mirror_age_seconds",
-                  "Age of the newest state at the mirror.");
+                  "Age of the newest restore point at the mirror.");
   rows_foreach (row, rows)
     vector_foreach (mirror, row->status.mirrors)
       metrics_number (m, mirror->age_s, "name", row->name, "mirror",

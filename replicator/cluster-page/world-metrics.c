@@ -46,7 +46,7 @@ put_hosts (struct metrics *m, const struct world *world,
       metrics_number (m, world->hosts[i].is_up == FACT_YES, "host",
                       world->hosts[i].name, NULL);
   metrics_family (m, METRICS_GAUGE, "duet_cluster_rebuild_fits",
-                  "1 if the other hosts have room for the copies of a host.");
+                  "1 if the other hosts have space for the copies of a host.");
   for (size_t i = 0; i < world->host_count; i++)
     if (verdict->rebuild_fits[i] != FACT_UNKNOWN)
       metrics_number (m, verdict->rebuild_fits[i] == FACT_YES, "host",

@@ -218,7 +218,7 @@ def second_pair(world):
         machine, side = world.random.choice([(zeta, "--to=gamma"),
                                              (gamma, "--from=192.0.2.6")])
         done = duetctl(machine, "mirror add offsite " + side, check=False)
-        assert done.returncode != 0 and "another pair" in done.stdout, \
+        assert done.returncode != 0 and "another source" in done.stdout, \
             "a second pair is not refused: " + done.stdout
         duetctl(zeta, "mirror remove offsite")
         duetctl(machine, "mirror add second " + side)

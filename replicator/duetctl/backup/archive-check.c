@@ -37,10 +37,10 @@ archive_check_target (const char *target, const struct volume_conf *conf)
     if (stat (pools_data_folder (conf, *pool, (char[POOL_PATH]){ "" }),
               &data) == 0 &&
         data.st_dev == folder.st_dev)
-      return fail_with (false,
-                        "no backup is made, because %s would take the room of "
-                        "the pool %s.  Mount another share or disk.",
-                        target, *pool);
+      return fail_with (
+        false,
+        "no backup is made, because %s would take the space of the pool %s.  Mount another share or disk.",
+        target, *pool);
   return true;
 }
 

@@ -513,7 +513,7 @@ has_room (const char *host, uint64_t free_bytes, uint64_t bytes)
 {
   if (free_bytes < bytes)
     complain ("the rollback needs up to %" PRIu64
-              " MiB, and %s has room for %" PRIu64
+              " MiB, and %s has space for %" PRIu64
               " MiB.  Delete other snapshots or disks first.",
               (bytes + MIB - 1) / MIB, host, free_bytes / MIB);
   return free_bytes >= bytes;

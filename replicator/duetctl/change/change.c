@@ -444,9 +444,9 @@ plan_again (struct change *change)
   after = summarize (change);
   if (status != EXIT_OK || strcmp (before, after) == 0)
     return status;
-  return fail_with (EXIT_REFUSED,
-                    "another command has changed the pair meanwhile.  Run this "
-                    "one again.");
+  return fail_with (
+    EXIT_REFUSED,
+    "another command has changed the hosts meanwhile.  Run this one again.");
 }
 
 void

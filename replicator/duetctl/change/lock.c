@@ -51,11 +51,11 @@ lock_here (struct change *change, struct change_lock *lock, bool is_shared)
       return fail_with (EXIT_REFUSED, "%s: %s", path, strerror (errno));
     if (change->is_optional || run_timed_out ())
       return fail_with (EXIT_TIMEOUT,
-                        "another command still changes the pair.");
+                        "another command still changes the hosts.");
     if (polls == 1000 / POLL_MS)
-      complain ("waiting for another command, which changes the pair: fuser "
-                "%s shows it.",
-                path);
+      complain (
+        "waiting for another command, which changes the hosts: fuser %s shows it.",
+        path);
     run_sleep_ms (POLL_MS);
   }
   return EXIT_OK;

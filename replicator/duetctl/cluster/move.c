@@ -424,10 +424,10 @@ check_keeper (const struct move *move)
     .has_own_blocks = move_check_keeper_is_damaged (&state));
 
   if (answer == GATE_LAST_SNAPSHOT)
-    return fail_with (false,
-                      "%s: the copy on %s lacks the snapshot %s.  Make room "
-                      "there, or delete that snapshot.",
-                      move->name, move->keeper->name, missing);
+    return fail_with (
+      false,
+      "%s: the copy on %s lacks the snapshot %s.  Make space there, or delete that snapshot.",
+      move->name, move->keeper->name, missing);
   if (answer != GATE_OPEN)
     return fail_advising (false, ADVISE ({ ADVICE_VERIFY, move->name }),
                           "%s: the copy on %s has blocks that cannot be read.",

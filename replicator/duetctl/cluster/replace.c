@@ -50,7 +50,7 @@ scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
   if (!good)
     return fail_advising (
       false, ADVISE ({ ADVICE_FREE_POOL, "" }),
-      "A superseded copy may have these blocks, and no other host has room.");
+      "A superseded copy may have these blocks, and no other host has space.");
   return files_save (SCAN_FILE (key), AS (scan, &scan));
 }
 
@@ -64,7 +64,7 @@ note_eviction (struct cluster *cluster, const struct place_volume *volume,
   if (!place_needs_eviction (&cluster->view, volume, change->to))
     return true;
   if (!scan_source (cluster, change->key, 0, &is_done) || !is_done)
-    return fail_with (false, "%s has too little room now.  Try again.",
+    return fail_with (false, "%s has too little space now.  Try again.",
                       view_name (cluster, change->to));
   cluster_find_entry (cluster, change->key)->evicts = change->serial;
   return true;

@@ -374,7 +374,7 @@ view_explain_refusal (const struct cluster *cluster,
                       const struct place_volume *volume, int from, int host)
 {
   static const char *const texts[] = {
-    [PLACE_OK] = "has too little room for this and the earlier moves",
+    [PLACE_OK] = "has too little space for this and the earlier moves",
     [PLACE_HAS_COPY] = "has one already",
     [PLACE_WITNESS] = "is a witness",
     [PLACE_AWAY] = "is away",
@@ -383,7 +383,7 @@ view_explain_refusal (const struct cluster *cluster,
     [PLACE_NO_POOL] = "lacks the pool",
     [PLACE_READ_ONLY] = "cannot write to the pool",
     [PLACE_BLOCKED] = "has the data of a deleted volume of this name",
-    [PLACE_FULL] = "has too little room",
+    [PLACE_FULL] = "has too little space",
   };
   enum place_refusal refusal = place_check_move (&cluster->view, volume, from,
                                                  host);

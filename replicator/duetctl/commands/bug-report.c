@@ -201,7 +201,7 @@ prepare (struct report *report, const char *path, const char *name)
   report->top = format_text ("%s/duet-report-XXXXXX",
                              temporary != NULL ? temporary : "/tmp");
   if (mkdtemp (report->top) == NULL) {
-    complain ("%s: %s.  Set TMPDIR to a folder with room.", report->top,
+    complain ("%s: %s.  Set TMPDIR to a folder with space.", report->top,
               strerror (errno));
     unlink (path);
     return false;

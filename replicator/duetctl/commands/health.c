@@ -81,9 +81,9 @@ show_pool (const struct verdict_pool *pool)
 {
   if (!pool->has_room)
     return;
-  printf ("pool %s: room for %s more; %s promised, %s in snapshots", pool->name,
-          SIZE_OF (pool->room_bytes), SIZE_OF (pool->promised_bytes),
-          SIZE_OF (pool->snapshot_bytes));
+  printf ("pool %s: space for %s more; %s promised, %s in snapshots",
+          pool->name, SIZE_OF (pool->room_bytes),
+          SIZE_OF (pool->promised_bytes), SIZE_OF (pool->snapshot_bytes));
   if (pool->has_margin && pool->margin_bytes >= 0)
     printf ("; a rebuild fits, with %s to spare",
             SIZE_OF ((uint64_t) pool->margin_bytes));

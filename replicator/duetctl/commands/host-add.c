@@ -286,8 +286,9 @@ show_plan (const struct addition *addition)
   show_addresses (addition);
   printf (
     conf_is_cluster (setup->pair)
-      ? "  if etcd lacks a member, replace it.  If that is impossible, "
-        "install etcd anew, and restart the nodes\n"
+      ? "  keep etcd, and replace a member that it lacks\n"
+        "  only if etcd cannot be repaired: install it anew, and restart the "
+        "nodes\n"
       : "  run etcd on three hosts, in place of a witness\n"
         "  restart the nodes of one volume at a time; its clients wait\n"
         "  from then on, rebuild a copy that has been lost for a while\n");

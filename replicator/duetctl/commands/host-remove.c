@@ -294,10 +294,10 @@ show_dropped_copies (struct removal *removal, struct cluster *cluster)
     const struct place_volume *volume = &view->volumes[i];
 
     if (has_leaving_copy (removal, cluster, volume))
-      printf ("  continue %s with its current copy on %s.  It has ONE COPY "
-              "until a host has room\n",
-              cluster_entry (cluster, volume->key)->name,
-              view_name (cluster, volume->source));
+      printf (
+        "  continue %s with its current copy on %s.  It has ONE COPY until a host has space\n",
+        cluster_entry (cluster, volume->key)->name,
+        view_name (cluster, volume->source));
   }
   removal->drops_copies = true;
   return true;

@@ -76,10 +76,10 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
 {
   static const char *const reasons[REBALANCE_REASONS] = {
     [REBALANCE_EMPTY] = "empties the host",
-    [REBALANCE_REBUILD] = "makes room for a rebuild or resync",
+    [REBALANCE_REBUILD] = "makes space for a rebuild or resync",
     [REBALANCE_GUEST] = "its guest runs there",
     [REBALANCE_TOGETHER] = "keeps the disks of its guest together",
-    [REBALANCE_ROOM] = "makes room for the disk of a guest",
+    [REBALANCE_ROOM] = "makes space for the disk of a guest",
     [REBALANCE_FILL] = "evens out the pools",
     [REBALANCE_APART] = "both copies are in one room",
   };
@@ -159,7 +159,7 @@ why_it_is_remote (const struct cluster *cluster,
     if (volume->is_wanted[volume->hosts[i]] &&
         rooms_are_same (view->hosts, volume->hosts[i], host))
       return "is in the room of another client's copy";
-  return "needs its room for rebuilds";
+  return "needs its space for rebuilds";
 }
 
 /* Names the aims that the plan misses.  Returns the number of selected copies
@@ -198,9 +198,9 @@ show_remains (const struct cluster *cluster, const struct selection *selection)
   }
   for (int i = 0; i < view->host_count; i++)
     if ((shortages >> i & 1) != 0)
-      printf ("If %s is lost, the other hosts have no room for all its "
-              "copies.\n",
-              view_name (cluster, i));
+      printf (
+        "If %s is lost, the other hosts have no space for all its copies.\n",
+        view_name (cluster, i));
   return staying;
 }
 

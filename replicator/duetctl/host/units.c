@@ -306,7 +306,7 @@ units_start (const char *name)
   if (is_disk_full (name, folder))
     return fail_with (
       EXIT_REFUSED,
-      "%s: its units do not start, and %s is full.  Make room there.", name,
+      "%s: its units do not start, and %s is full.  Make space there.", name,
       folder);
   CLEANUP_FREE char *reason = unit_log_reason (NODE_UNIT (name), began_us);
 

@@ -148,7 +148,7 @@ move_to_data_disk (const char *name)
           clear_system_disk (name, &old)) ||
     fail_with (false,
                "%s: the mirror's catalog must move to " DATA_FOLDER
-               ".  Make room there, and run the same command again.",
+               ".  Make space there, and run the same command again.",
                name);
 }
 

@@ -189,11 +189,11 @@ adopt_lock (struct mirror *mirror, bool wait)
   if (!mirror_lock (mirror, wait))
     return false;
   if (mirror->lacks_disk || mirror->catalog == NULL)
-    return fail_with (false,
-                      DATA_FOLDER
-                      " at the mirror has no states.  Mount its disk.  If "
-                      "the disk is new, run duetctl mirror add %s again.",
-                      mirror->name);
+    return fail_with (
+      false,
+      DATA_FOLDER
+      " at the mirror has no restore points.  Mount its disk.  If the disk is new, run duetctl mirror add %s again.",
+      mirror->name);
   adopt_copies (mirror, wait);
   AUTO (mirror_report, report) = mirror_read_report (mirror);
 

@@ -146,8 +146,8 @@ damage_warning (const struct mirror *mirror, const struct entry *entry)
   return format_text (
     "%s damaged%s.  Check the disks of the mirror, and see there: duetctl "
     "mirror states %s",
-    count == 1 ? files_text ("the state %s is", UTC_OF (first))
-               : files_text ("%" PRIu64 " states from %s to %s are", count,
-                             UTC_OF (first), UTC_OF (last)),
+    count == 1 ? files_text ("the restore point %s is", UTC_OF (first))
+               : files_text ("%" PRIu64 " restore points from %s to %s are",
+                             count, UTC_OF (first), UTC_OF (last)),
     damage_text (ranges, SHOWN_RANGES), mirror->name);
 }

@@ -253,10 +253,10 @@ disk_reserve (const struct mirror *mirror)
       bytes[k] |= bytes[k] == '\0';
     if (!has_room (2 * RESERVE_BYTES) ||
         !files_save_text (reserve_path (mirror, i), bytes, 0600))
-      return fail_with (false,
-                        DATA_FOLDER
-                        " is full at the mirror.  Enlarge it, or keep "
-                        "fewer states with --retain.");
+      return fail_with (
+        false,
+        DATA_FOLDER
+        " is full at the mirror.  Enlarge it, or keep fewer restore points with --retain.");
   }
   return true;
 }

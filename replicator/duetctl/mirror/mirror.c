@@ -56,9 +56,9 @@ mirror_open_catalog (struct mirror *mirror, const char *name)
   if (!mirror_open (mirror, name))
     return false;
   if (mirror->catalog == NULL)
-    complain ("%s: this machine belongs to the pair.  Run the command at the "
-              "mirror.",
-              name);
+    complain (
+      "%s: this machine belongs to the source.  Run the command at the mirror.",
+      name);
   return mirror->catalog != NULL;
 }
 

@@ -34,13 +34,13 @@ old_return_rescue (struct entry *entry)
     return false;
   if (entry->is_writing && entry->compares) {
     entry->is_doubtful = true;
-    complain ("%s: an earlier release has interrupted a round before or after "
-              "the last return.  So the next state may be a mixture, and "
-              "counts as damaged.",
-              volume);
+    complain (
+      "%s: an earlier release has interrupted a round before or after the last return.  So the next restore point may be a mixture, and counts as damaged.",
+      volume);
   }
-  printf ("%s: its content after the last return or undo becomes a state\n",
-          volume);
+  printf (
+    "%s: its content after the last return or undo becomes a restore point\n",
+    volume);
   entry_set_text (entry->promoted, volume);
   entry_set_text (entry->step, "save");
   entry->step_state = newest;

@@ -72,10 +72,10 @@ choose_hosts (const struct entry_list *entries)
       continue;
     next++;
     if (volume == left) {
-      complain ("%s needs %s on two hosts of the pool %s, beside the other "
-                "volumes.  Make room, or start or add a host.",
-                entry->copy, SIZE_OF (entry->arrival.needed_bytes),
-                entry->arrival.pool);
+      complain (
+        "%s needs %s on two hosts of the pool %s, beside the other volumes.  Make space, or start or add a host.",
+        entry->copy, SIZE_OF (entry->arrival.needed_bytes),
+        entry->arrival.pool);
       view_choose (&cluster, volume, NO_HOST, NO_HOST);
     }
     else if (left == NULL)
@@ -118,11 +118,10 @@ check_host (const struct entry_list *entries, const struct mirror_pool *pool)
       bytes += entry->arrival.needed_bytes;
   if (bytes <= pool->free_bytes || !pool->is_known)
     return true;
-  return fail_with (false,
-                    "the volumes need %s in the pool %s, and %s has room "
-                    "for %s.  Mount the pool, or make room in it.",
-                    SIZE_OF (bytes), pool->name, pool->host,
-                    SIZE_OF (pool->free_bytes));
+  return fail_with (
+    false,
+    "the volumes need %s in the pool %s, and %s has space for %s.  Mount the pool, or make space in it.",
+    SIZE_OF (bytes), pool->name, pool->host, SIZE_OF (pool->free_bytes));
 }
 
 /* The default pool may be too small, or may lack the encryption. */
@@ -135,10 +134,10 @@ check_pool_exists (struct mirror_pools pools, const struct entry *entry)
     if (strcmp (one->name, pool) == 0)
       return true;
   return entry->arrival.found[0] != '\0' ||
-    fail_with (false,
-               "%s was in the pool %s, which the pair lacks.  Add "
-               "that pool, or first run on the pair: duetctl create %s 1M",
-               name, pool, name);
+    fail_with (
+           false,
+           "%s was in the pool %s, which the source lacks.  Add that pool, or first run at the source: duetctl create %s 1M",
+           name, pool, name);
 }
 
 bool

@@ -516,10 +516,10 @@ add_elsewhere (const struct round *round, struct strings *errors)
   catalog_foreach (round->mirror, entry)
     if (!round->connects && round->mode >= ROUND_NOW &&
         catalog_is_mirrored (entry) && is_elsewhere (round, entry))
-      lists_add_text (errors,
-                      "%s: no new state: only %s has it.  Run the command "
-                      "there too.",
-                      entry->volume, round->peer);
+      lists_add_text (
+        errors,
+        "%s: no new restore point: only %s has it.  Run the command there too.",
+        entry->volume, round->peer);
   return count == 0 && errors->count > 0;
 }
 
@@ -537,23 +537,23 @@ result_of (const struct round *round)
         (round->mode == ROUND_SCHEDULED &&
          !round_is_due (mirror, catalog_made (entry))))
       continue;
-    lists_add_text (&errors, "%s: no new state: %s", entry->volume,
+    lists_add_text (&errors, "%s: no new restore point: %s", entry->volume,
                     entry->error != NULL ? entry->error
                       : general != NULL  ? general
                       : mirror_is_wanted (mirror)
                       ? "another command has stopped the round."
-                      : "the pair did not have it when the round began.");
+                      : "the source did not have it when the round began.");
   }
   vector_foreach (one, round->listed) {
     const char *why = why_left_out (mirror, one->key, one->value);
 
     if (why != NULL && round->mode >= ROUND_NOW)
-      lists_add_text (&errors, "%s: no new state: %s", one->key, why);
+      lists_add_text (&errors, "%s: no new restore point: %s", one->key, why);
   }
   if (round->has_failed)
-    lists_add_text (&errors,
-                    "the mirror cannot save its catalog, so new states may be "
-                    "lost.  Check its disks.");
+    lists_add_text (
+      &errors,
+      "the mirror cannot save its catalog, so new restore points may be lost.  Check its disks.");
   if (errors.count == 0 && round->done.count == 0 && general != NULL)
     lists_add_text (&errors, "%s", general);
   bool is_left = add_elsewhere (round, &errors) && round->mode == ROUND_VERIFY;

@@ -78,7 +78,7 @@ source_list_pair (struct mirror *mirror, struct message_volumes *list)
 
   if (mirror->settings.exists &&
       !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS)))
-    return fail_with (false, "the pair has removed this mirror.");
+    return fail_with (false, "the source has removed this mirror.");
   if (!volumes_list (&volumes))
     return false;
   for (size_t i = 0; i < volumes.count; i++)
@@ -187,10 +187,10 @@ query_other_hosts (struct source *source)
 static bool
 fail_for_room (bool result, const char *place)
 {
-  return fail_with (result,
-                    "the round has stopped, because its snapshots would fill "
-                    "%s.  Make room there, or use a faster line.",
-                    place);
+  return fail_with (
+    result,
+    "the round has stopped, because its snapshots would fill %s.  Make space there, or use a faster line.",
+    place);
 }
 
 /* A round gives way if a disk or its thin pool is 90 % full, and if the round's

@@ -254,20 +254,21 @@ check_state (struct check *check, const struct entry *entry, uint64_t time)
   if (is_damaged)
     check->status = fail_with (
       EXIT_DIFFERENT,
-      "%s: the state %s is damaged%s.  Check the disks of the mirror.",
+      "%s: the restore point %s is damaged%s.  Check the disks of the mirror.",
       entry->volume, UTC_OF (time), damage_text (ranges, SHOWN_RANGES));
   else if (is_read && !has_sum &&
            disk_write_sum (mirror, entry, check->last.time,
                            check->last.value)) {
-    complain ("%s: the checksum of the state %s could not be read, and was "
-              "computed again.  Check the disks of the mirror.",
-              entry->volume, UTC_OF (time));
+    complain (
+      "%s: the checksum of the restore point %s could not be read, and was computed again.  Check the disks of the mirror.",
+      entry->volume, UTC_OF (time));
     check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
   }
   /* A state without this file is new, or has just expired. */
   else if (result != SUM_DONE && disk_has (mirror, entry, time, DISK_SUM)) {
-    complain ("%s: the state %s cannot be checked: see duetctl status %s.",
-              entry->volume, UTC_OF (time), catalog_local_name (entry));
+    complain (
+      "%s: the restore point %s cannot be checked: see duetctl status %s.",
+      entry->volume, UTC_OF (time), catalog_local_name (entry));
     check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
   }
 }
@@ -291,7 +292,7 @@ sums_verify (struct mirror *mirror, struct line *line)
   if (check.has_changed)
     adopt_for_reading (mirror, true);
   if (line == NULL)
-    printf ("%s: %u of %zu states match their checksums\n", mirror->name,
-            check.good, count);
+    printf ("%s: %u of %zu restore points match their checksums\n",
+            mirror->name, check.good, count);
   return check.status;
 }

@@ -122,7 +122,7 @@ format_holder (struct node_holder holder, char buffer[HOLDER_TEXT])
             format_date (holder.since_s, since));
   if (holder.fenced != NULL)
     snprintf (buffer + strlen (buffer), HOLDER_TEXT - strlen (buffer),
-              "; %s is refused", holder.fenced);
+              "; before: %s", holder.fenced);
   return buffer;
 }
 

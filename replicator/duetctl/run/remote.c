@@ -261,11 +261,10 @@ remote_check_caller (void)
 
   gethostname (name, sizeof name - 1);
   if (caller != 0 && record_has_retired (caller))
-    return fail_with (false,
-                      "%s refuses the command, because the pair has retired "
-                      "the calling host.  See \"A retired host\" in "
-                      "docs/problems.md.",
-                      name);
+    return fail_with (
+      false,
+      "%s refuses the command, because the calling host is retired.  See \"A retired host\" in docs/problems.md.",
+      name);
   if (callee != 0 && record_own_id () != 0 && callee != record_own_id ())
     return fail_with (false,
                       "the command has reached a machine called %s, which is "
@@ -482,11 +481,10 @@ try_login (const char *peer_via, const struct conf_node *node)
     complain ("%s: duetctl could not be run there by %s.", node->name,
               peer_via);
   else if (!run_timed_out () && has_ssh (peer_via, node))
-    complain ("%s is running, but %s %s refuses the login from this machine, "
-              "or the login takes too long.\n"
-              "There, journalctl -u ssh shows why.  If the pair has retired "
-              "this machine, see \"A retired host\" in docs/problems.md.",
-              node->name, peer_via, reach_address (node));
+    complain (
+      "%s is running, but %s %s refuses the login from this machine, or the login takes too long.\n"
+      "There, journalctl -u ssh shows why.  If this host is retired, see \"A retired host\" in docs/problems.md.",
+      node->name, peer_via, reach_address (node));
   else
     return PEER_AWAY;
   return PEER_REFUSES;

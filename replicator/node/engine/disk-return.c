@@ -60,7 +60,7 @@ void
 engine_poll_return (struct engine *engine)
 {
   static const char *const messages[] = {
-    [SETBACK_FULL] = "the disk has room again: " ENGINE_CHANGED,
+    [SETBACK_FULL] = "the disk has space again: " ENGINE_CHANGED,
     [SETBACK_SLOW] = "the disk answers again: this copy is resynced",
     [SETBACK_MISSING] = "the files are back: this copy is resynced",
   };

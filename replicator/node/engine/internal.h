@@ -821,15 +821,15 @@ void engine_ask_arbiter_locked (struct engine *engine,
 
 #define ENGINE_SNAPSHOTS_LOST                                             \
   "snapshots of this node are lost, the volume is not affected: duetctl " \
-  "snapshot list shows which, and why; with room, the node fetches the "  \
+  "snapshot list shows which, and why; with space, the node fetches the " \
   "peer's copies; delete those that both nodes have lost"
 #define ENGINE_SNAPSHOTS_FULL                                                \
   "the disk of this node's snapshots is nearly full: when it is full, they " \
-  "are dropped to make room for the volume; delete or release some, or "     \
-  "make room"
+  "are dropped to make space for the volume; delete or release some, or "    \
+  "make space"
 #define ENGINE_SNAPSHOTS_FULL_KEEP                                             \
   "the disk of this node's snapshots is nearly full: when it is full, writes " \
-  "fail; delete or release some snapshots, or make room"
+  "fail; delete or release some snapshots, or make space"
 
 /* snapshot-status.c */
 /* Adds the snapshots' statistics and warnings to STATUS; LOCK is held. */

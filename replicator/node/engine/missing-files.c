@@ -57,7 +57,7 @@ explain (int error)
   case EXDEV: return "its file system is no longer mounted there: mount it";
   case EBUSY: return "another node uses the file at that path: stop that node";
   case ENOSPC:
-  case EDQUOT: return "there is no room for a second copy: make room";
+  case EDQUOT: return "there is no space for a second copy: make space";
   case EROFS:
   case EACCES:
     return "the node cannot write to its folder: run duetctl monitor, or "

@@ -150,7 +150,7 @@ const char *
 engine_fetch_error (int error)
 {
   return fileio_is_full (error)
-    ? "the disk of this node's snapshots would be nearly full; make room"
+    ? "the disk of this node's snapshots would be nearly full; make space"
     : error == EREMOTEIO ? "the peer cannot read it; check the peer's disk"
                          : strerror (error);
 }

@@ -76,15 +76,15 @@ warn_of_single (const struct engine *engine, struct engine_status *status)
 
   if (status->snapshots_single == 0 || !core_may_send_missed (engine->core))
     return;
-  snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
-            "some snapshots have only one copy (%s): %s",
-            status->snapshots_single_names,
-            !core_accepts_differences (engine->core)
-              ? "the peer's release cannot copy snapshots; upgrade it"
-              : error != 0
-              ? engine_fetch_error (error)
-              : "they are copied while the nodes are in sync, if the other "
-                "node has room and no other snapshot of that name");
+  snprintf (
+    status->warnings[status->warning_count++], ENGINE_REASON,
+    "some snapshots have only one copy (%s): %s",
+    status->snapshots_single_names,
+    !core_accepts_differences (engine->core)
+      ? "the peer's release cannot copy snapshots; upgrade it"
+      : error != 0
+      ? engine_fetch_error (error)
+      : "they are copied while the nodes are in sync, if the other node has space and no other snapshot of that name");
 }
 
 bool

@@ -233,7 +233,7 @@ put_problems (struct metrics *m, const struct engine_status *status)
                    "Problems of this host at the last duetctl monitor.",
                    monitor.causes);
   put_mirror_values (m, mirrors, "age_s", "duet_mirror_age_seconds",
-                     "Age of the newest state at the mirror.");
+                     "Age of the newest restore point at the mirror.");
   put_mirror_values (m, mirrors, "late", "duet_mirror_late",
                      "1 when the mirror is older than its interval allows.");
   put_mirror_values (m, mirrors, "left_bytes", "duet_mirror_left_bytes",

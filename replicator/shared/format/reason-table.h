@@ -86,7 +86,7 @@ REASON (DISK_LATE_HERE,
 
 /* Writes fail or wait; see [A disk is full](#a-disk-is-full). */
 ADVICE (METADATA_FULL, "no space is left for the metadata file",
-        "make room, and this node continues automatically")
+        "make space, and this node continues automatically")
 
 /* Writes wait. After ten times `dead=`, this node continues alone. */
 REASON (DISK_LATE_THERE,
@@ -304,7 +304,7 @@ ADVICE (
   OVERRULED_NO_SNAPSHOT,
   "this copy was overruled by take --fence, and no snapshot can keep its "
   "writes",
-  "make room and run duetctl resume, or give them up with duetctl discard")
+  "make space and run duetctl resume, or give them up with duetctl discard")
 
 ADVICE (DISCARDED_BOTH, "both copies were discarded",
         "run duetctl promote --force on the node whose copy you want to keep")
@@ -336,7 +336,7 @@ ADVICE (METADATA_ERROR, "the metadata file cannot be written",
         "repair its disk and restart this node")
 
 ADVICE (DATA_NO_SPACE, "no space is left for the data file",
-        "make room, and this node is resynced automatically")
+        "make space, and this node is resynced automatically")
 
 ADVICE (DATA_NO_QUOTA, "the quota for the data file is used up",
         "raise it or delete other files, and this node is resynced "
@@ -618,11 +618,11 @@ ADVICE (DISK_SMALL_HERE,
         "this node's disk is too small for the volume's new size",
         "enlarge the disk")
 
-/* Make room, or move both files to a larger file system. */
-ADVICE (FILES_FULL_HERE,
-        "the file system of this node's data file or metadata has no room for "
-        "the new size",
-        "see the log of this node, and try again")
+/* Make space, or move both files to a larger file system. */
+ADVICE (
+  FILES_FULL_HERE,
+  "the file system of this node's data file or metadata has no space for the new size",
+  "see the log of this node, and try again")
 
 ADVICE (REGION_SMALL,
         "the region= of this volume is too small for the region map of the "
@@ -1142,10 +1142,10 @@ ADVICE (DISK_SMALL_THERE,
         "the peer's disk is too small for the volume's new size",
         "enlarge that disk, and try again")
 
-ADVICE (FILES_FULL_THERE,
-        "the file system of the peer's data file or metadata has no room for "
-        "the new size",
-        "see the log of the peer, and try again")
+ADVICE (
+  FILES_FULL_THERE,
+  "the file system of the peer's data file or metadata has no space for the new size",
+  "see the log of the peer, and try again")
 
 ADVICE (DISK_ERROR_THERE, "the peer's disk gave an error",
         "see the log of the peer")

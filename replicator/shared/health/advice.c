@@ -69,10 +69,9 @@ static const struct {
                           "Check that $ runs, and allow TCP ports 2390 to 2419",
                           NULL },
   [ADVICE_FREE_SYSTEM_DISK] = { "free-system-disk",
-                                "Make room on each full system disk", NULL },
+                                "Make space on each full system disk", NULL },
   [ADVICE_FREE_POOL] = { "free-pool",
-                         "If a pool is too full (see duetctl pool "
-                         "list), make room there",
+                         "If a pool is too full (see duetctl pool list), make space there",
                          NULL },
   [ADVICE_MOVE_GUESTS] = { "move-guests",
                            "Move the guests of $ to other hosts first", NULL },

@@ -125,7 +125,7 @@ static const char *
 reason_of (const struct view *view, char text[TEXT_MAX])
 {
   if (view->volume.is_deleted)
-    return "the pair has deleted the volume";
+    return "the source has deleted the volume";
   if (view->volume.is_promoted)
     return "promoted at the mirror; see \"Return\" in docs/mirror.md";
   if (view->volume.error[0] != '\0')
@@ -152,7 +152,7 @@ describe (const struct view *view)
     return lists_copy_text ("");
   if (view->has_state)
     print_time (out, view->age_s);
-  fprintf (out, "%s%s", view->has_state ? " old" : "no state yet",
+  fprintf (out, "%s%s", view->has_state ? " old" : "no restore point yet",
            view->is_late ? ", late" : "");
   if (view->left_bytes > 0)
     fprintf (out, "; %s left",

@@ -547,7 +547,7 @@ on_machine gamma fallocate -l 15M /srv/extra/filler
 works snapshot rollback --dry-run old small
 on_machine beta fallocate -l 6M /srv/extra/filler
 wait_for 30 '! duetctl_at gamma snapshot rollback --dry-run old small'
-shows 'beta has room for'
+shows 'beta has space for'
 
 echo 'The last host refuses the change of a pool'
 mount_pool beta /srv/other 16

@@ -44,11 +44,11 @@ succeeds alpha delete lost --data --yes
 succeeds alpha rename vm-1-disk-1 renamed
 succeeds beta create vm-1-disk-2 4M
 does beta vm-1-disk-2 'write -P 6 0 64k'
-refused_at 1 'vm-1-disk-2: on the pair, another volume' \
+refused_at 1 'vm-1-disk-2: at the source, another volume' \
   alpha mirror return offsite --from=delta --yes
 succeeds beta delete vm-1-disk-2 --data --yes
 succeeds alpha mirror return offsite --from=delta --yes
-said 'its name on the pair was renamed'
+said 'its name at the source was renamed'
 for name in vm-1-disk-{0,1,2} lost; do
   does alpha $name 'read -P 5 0 64k'
 done

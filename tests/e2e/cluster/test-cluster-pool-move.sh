@@ -48,7 +48,7 @@ echo "$SECONDS s: refusals"
 refused_at 2 'leave out --from' alpha move data --pool=slow --to=gamma
 refused_at 1 'there is no such pool' alpha move data --pool=slo
 on_machine beta fallocate -l 350M /srv/slow/other
-refused_at 1 'beta has too little room, gamma lacks the pool' alpha move data \
+refused_at 1 'beta has too little space, gamma lacks the pool' alpha move data \
   --pool=slow
 on_machine beta rm /srv/slow/other
 

@@ -97,8 +97,8 @@ refused_at 1 'folder on beta cannot change' beta pool add fast beta:/srv/other
 mount_pool gamma /srv/fast 17
 as_documented install alpha 'duetctl pool add slow gamma:/mnt/slow' \
   's,slow g.*,fast gamma:/srv/fast,'
-refused_at 1 'gamma has too little room' gamma move quick
-# The host that creates a volume has no room for it to grow.
+refused_at 1 'gamma has too little space' gamma move quick
+# The host that creates a volume has no space for it to grow.
 succeeds gamma create roomy 32M --pool=fast
 is_on roomy alpha,beta
 succeeds gamma delete roomy --data --yes

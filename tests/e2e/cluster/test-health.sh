@@ -90,7 +90,7 @@ verdict_is 0 '' alpha beta
 succeeds beta health
 [ "$(wc -l < "$dir/says")" = 2 ] || fail "$(cat "$dir/says")"
 said '^OK: 2 volumes on 2 hosts$'
-said '^pool default: room for .* more; 16 MiB promised, 0 B in snapshots$'
+said '^pool default: space for .* more; 16 MiB promised, 0 B in snapshots$'
 # Once before the nodes are asked, and once for the notices.
 reads_the_world beta 2 health
 reads_the_world beta 2 list

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# The data files of both nodes are deleted, and neither disk has room for a
+# The data files of both nodes are deleted, and neither disk has space for a
 # second copy.  The backup stops counting, and the primary keeps serving.  With
 # room, both files are saved, and the pair is in sync again without a command.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -21,7 +21,7 @@ wait_state b failed 30
 [ "$(node_status b .reason_id)" = FILES_MISSING ] || fail "$(node_status b)"
 wait_state a solo
 [ "$(node_status a .missing_file)" = "$dir/a/img" ] &&
-  node_status a .warnings | grep -q 'no room for a second copy' ||
+  node_status a .warnings | grep -q 'no space for a second copy' ||
   fail "$(node_status a)"
 nbdsh "$proxy_uri" 'h.pwrite (b"n" * 4096, 0); h.flush ()'
 

@@ -64,7 +64,7 @@ wait_for 20 '[[ $(node_status "$second" .reason) == "no space is left"* ]]'
 # With only a little room, the node does not try again.
 count_returns ()
 {
-  grep -c 'has room again' "$dir/$second.log" || true
+  grep -c 'has space again' "$dir/$second.log" || true
 }
 returns=$(count_returns)
 truncate -s -1M "$dir/$second/junk"

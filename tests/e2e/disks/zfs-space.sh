@@ -91,7 +91,7 @@ tracked+=("$waiting")
 wait_for 60 '[[ $(node_state a)$(node_state b) = *failed* ]]' ||
   fail 'no node reports the quota'
 for node in a b; do
-  wait_for 60 "node_status $node .reason | grep -E 'make room|raise'" ||
+  wait_for 60 "node_status $node .reason | grep -E 'make space|raise'" ||
     fail "$node: $(node_status $node .reason)"
 done
 is_alive $waiting || fail 'the client has ended'

@@ -152,7 +152,7 @@ tell 'write -P 4 0 4k' failed
 on_machine alpha bash -c 'kill -KILL "$(pidof duetproxy)"'
 on_machine alpha systemctl start duetproxy@vm
 tell 'write -P 4 0 4k' failed
-on_machine alpha duetctl list | grep -q 'beta since .*; alpha is refused' ||
+on_machine alpha duetctl list | grep -q 'beta since .*; before: alpha' ||
   fail "$(on_machine alpha duetctl list)"
 write_at beta 60 'read -P 3 0 4k' || fail "$(cat "$dir/out")"
 exec {commands}>&-

@@ -50,7 +50,7 @@ new_state 4
 [ $(($(received_mib) - before)) -lt 4 ] || fail 'all data was sent again'
 jq -e '.settings.retain == { daily: 60 }' "$catalog" || fail 'other retention'
 succeeds gamma mirror verify offsite
-says '\([0-9]\) of \1 states match'
+says '\([0-9]\) of \1 restore points match'
 
 echo 'a write that no round has made'
 copy=$(states vm1 copy | tail -n 1)
@@ -61,7 +61,7 @@ newest_has vm1 'read -P 4 0 1M'
 
 echo 'a full disk, and a new machine that recovers with one command'
 io alpha vm1 'write -P 9 0 40M'
-refused_at 1 'vm1: no new state' alpha mirror sync offsite
+refused_at 1 'vm1: no new restore point' alpha mirror sync offsite
 on_machine gamma bash -c '! cat /dev/zero > /var/lib/duet/filler' 2> /dev/null
 reinstall_mirror omega
 from_table gamma 'mirror promote offsite'
@@ -98,10 +98,10 @@ cp -a "$dir/$copy".img* "$disk"
 succeeds alpha mirror sync offsite
 newest_has vm1 'read -P 7 0 1M'
 succeeds alpha monitor
-says 'states are missing'
+says 'restore points are missing'
 from_table gamma 'mirror add offsite'
 succeeds alpha mirror sync offsite
-says 'vm1: the mirror has lost states'
+says 'vm1: the mirror has lost restore points'
 mirror_is_well alpha gamma
 
 echo 'a damaged state'

@@ -48,12 +48,12 @@ state_has vm1 "$first" 1
 newest_has vm1 'read -P 3 0 1M'
 newest_has vm2 'read -P 21 0 1M'
 succeeds gamma mirror promote offsite --dry-run
-says "vm1: would get the state $(states vm1 state | tail -n 1)"
+says "vm1: would get the restore point $(states vm1 state | tail -n 1)"
 rm "$(root_of gamma)/usr/sbin/duetctl"
 
 echo 'other settings'
 succeeds alpha mirror add offsite --rate=5M
-refused_at 1 '[1-9] of the kept states expire.*--yes' \
+refused_at 1 '[1-9] of the kept restore points expire.*--yes' \
   gamma mirror add offsite --retain=daily=1
 on_machine beta jq -e '.retain == { daily: 4 } and .rate == 5242880' \
   /var/lib/duet-mirror/offsite/settings.json || fail 'other settings'
@@ -98,7 +98,7 @@ succeeds gamma mirror promote offsite
 succeeds alpha delete vm1 --data --yes --peer-via=ssh
 catalog=$(root_of gamma)/var/lib/duet/offsite.mirror/catalog.json
 sed -i 's/"clients":"one"/&,"in-pool":"vault"/' "$catalog"
-refused_at 1 'pool vault, which the pair lacks' \
+refused_at 1 'pool vault, which the source lacks' \
   gamma mirror return offsite --to=alpha --yes
 sed -i 's/"in-pool":"vault"/"dead":"never"/' "$catalog"
 succeeds gamma mirror return offsite --to=alpha --yes
@@ -109,8 +109,8 @@ echo 'another pair'
 succeeds alpha mirror remove offsite
 succeeds alpha delete vm1 --data --yes --peer-via=ssh
 succeeds alpha create vm1 4M --peer-via=ssh
-refused_at 1 'another pair' alpha mirror add offsite --to=gamma --yes
+refused_at 1 'another source' alpha mirror add offsite --to=gamma --yes
 succeeds gamma mirror remove offsite
-refused_at 1 'another pair' gamma mirror add offsite --from=alpha --from=beta
+refused_at 1 'another source' gamma mirror add offsite --from=alpha --from=beta
 succeeds gamma mirror add offsite --from=alpha --from=beta --yes
 state_has vm1 "$first" 1

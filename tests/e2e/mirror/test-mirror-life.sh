@@ -53,7 +53,7 @@ done
 
 echo 'sync and verify name the volumes that get no state'
 for command in sync verify; do
-  refused_at 1 "${disks[1]}: no new state: it is promoted" \
+  refused_at 1 "${disks[1]}: no new restore point: it is promoted" \
     alpha mirror $command offsite
 done
 
@@ -101,7 +101,7 @@ newest_has "${disks[0]}" 'read -P 2 0 1M'
 
 echo 'an undo ends the hold of a state that is no longer the newest'
 succeeds gamma mirror hold offsite --undo
-says "${disks[0]}: the state $first can expire again"
+says "${disks[0]}: the restore point $first can expire again"
 
 echo 'a name that two volumes have had'
 succeeds alpha delete "${disks[0]}" --data --yes --peer-via=ssh

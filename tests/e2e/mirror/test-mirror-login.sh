@@ -39,7 +39,7 @@ no_open_login alpha gamma
 echo 'The retention is changed at the mirror'
 refused_at 1 'cannot change the retention' alpha mirror add offsite \
   --retain=daily=1 --yes
-refused_at 2 'on the source' gamma mirror add offsite --rate=1M
+refused_at 2 'at the source' gamma mirror add offsite --rate=1M
 succeeds gamma mirror add offsite --retain=daily=30 --yes
 new_state 2
 on_machine gamma jq -e '.retain == { daily: 30 }' \

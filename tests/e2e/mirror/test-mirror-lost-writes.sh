@@ -53,14 +53,14 @@ io alpha $own 'write -P 5 0 1M'
 succeeds alpha mirror sync offsite
 io alpha $shared 'write -P 6 0 1M'
 for command in sync verify; do
-  refused_at 1 "$own: no new state: only alpha has it" \
+  refused_at 1 "$own: no new restore point: only alpha has it" \
     beta mirror $command offsite
 done
 newest_has $shared 'read -P 6 0 1M'
 succeeds beta verify --all --scheduled
 mirror_is_well beta
 succeeds gamma mirror promote offsite --dry-run
-says "$own: would get the state"
+says "$own: would get the restore point"
 succeeds alpha delete $own --data --yes
 succeeds alpha mirror sync offsite
 succeeds beta mirror sync offsite

@@ -50,7 +50,7 @@ succeeds alpha delete log --data --yes --peer-via=ssh
 succeeds gamma mirror sync offsite
 newest_has data2 'read -P 9 0 2M'
 refused_at 1 'at the mirror' alpha mirror promote offsite
-refused_at 1 'no such state' gamma mirror promote offsite \
+refused_at 1 'no such restore point' gamma mirror promote offsite \
   --state='2001-01-01 00:00'
 refused_at 1 'no promoted volume' gamma mirror return offsite --to=alpha --yes
 succeeds gamma mirror promote offsite --state="$good"
@@ -60,7 +60,7 @@ for volume in data2 log; do
   io gamma $volume 'read -P 1 0 1M'
   io gamma $volume 'write -P 5 4M 1M'
 done
-refused_at 1 'data2: no new state: it is promoted' gamma mirror sync offsite
+refused_at 1 'data2: no new restore point: it is promoted' gamma mirror sync offsite
 io gamma data2 'read -P 0 1M 1M'
 
 # The first return runs while a guest uses the volume at the mirror.

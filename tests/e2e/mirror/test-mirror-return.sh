@@ -33,7 +33,7 @@ io alpha vm1 'write -P 2 0 64k'
 refused_at 1 'it is promoted' alpha mirror sync offsite
 for name in alpha gamma; do
   duetctl_at $name monitor || true
-  says 'vm1 at offsite.*the pair has written it too'
+  says 'vm1 at offsite.*the source has written it too'
   ! grep 'disk-0.*written' "$dir/says" || fail 'the wrong volume is reported'
 done
 
@@ -51,7 +51,7 @@ echo 'the name of a volume with other data is refused'
 succeeds alpha rename vm-100-disk-0 moved --peer-via=ssh
 succeeds alpha create vm-100-disk-1 1M --peer-via=ssh
 io alpha vm-100-disk-1 'write -P 6 0 1M'
-refused_at 1 'vm-100-disk-1: on the pair, another volume' "${return[@]}"
+refused_at 1 'vm-100-disk-1: at the source, another volume' "${return[@]}"
 succeeds alpha rename vm-100-disk-1 unrelated --peer-via=ssh
 
 echo 'so is a pool that is too full on the other host'

@@ -97,12 +97,12 @@ on_machine gamma rm -r /var/lib/duet/offsite.mirror/sums
 refused_at 5 '64 KiB differed' alpha mirror verify offsite
 newest_has data 'read -P 2 0 32M'
 "${damage[@]}" seek=1M
-refused_at 5 "data: the state $first is damaged" gamma verify --all
+refused_at 5 "data: the restore point $first is damaged" gamma verify --all
 refused_at 1 'is damaged.*--force' gamma mirror promote offsite
 succeeds alpha mirror sync offsite
 newest_has data 'read -P 2 0 32M'
 # If a full hour has passed since the first state, retention keeps one more.
-refused_at 5 '1 of [23] states match' gamma mirror verify offsite
+refused_at 5 '1 of [23] restore points match' gamma mirror verify offsite
 [[ $(states data damaged | xargs) =~ ^(true ){1,2}false$ ]] ||
   fail 'wrong marks'
 succeeds alpha monitor
@@ -113,9 +113,9 @@ new=vm-7-disk-0
 succeeds alpha create $new 16M --peer-via=ssh
 on_machine alpha env NO_FAKE_STAT=1 faketime -f +1h duetctl mirror list \
   > "$dir/says"
-says "$new .*no state yet, late"
+says "$new .*no restore point yet, late"
 succeeds alpha status $new
-says 'no state yet'
+says 'no restore point yet'
 
 # Its guest's configuration is too large.  Then the volume is deleted.
 yes '# a note' | head -c 300K > "$guests/7.conf" || true
@@ -127,7 +127,7 @@ succeeds alpha delete $new --data --yes --peer-via=ssh
 succeeds alpha mirror sync offsite
 newest_has $new 'read -P 3 0 1M'
 succeeds gamma list
-says "$new .* the pair has deleted the volume$"
+says "$new .* the source has deleted the volume$"
 [ "$(states data state | head -n 1)" = "$first" ] || fail 'a kept state is gone'
 
 # The last report is an hour old, and the mirror is away.

@@ -111,7 +111,7 @@ with Browser(program) as page:
     page.open(URL)
     shows('verdict', 'Nothing needs attention', '4 of 4 hosts')
     shows('hosts', *NAMES, '200 GiB free of 900 GiB')
-    shows('pools', 'pool default: room for')
+    shows('pools', 'pool default: space for')
     shows('etcd', '3 of 3 members')
     page.picture(build + '/page/cluster.png')
     assert 'duet_cluster_problems 0' in metrics()

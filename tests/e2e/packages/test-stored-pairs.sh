@@ -8,7 +8,7 @@
 . tests/e2e/lib/mirror-functions.sh
 . tests/e2e/lib/stored-functions.sh
 
-# The upgrade finds no data disk, and a command later finds no room for a file.
+# The upgrade finds no data disk, and a command later finds no space for a file.
 delay_conversion ()
 {
   local system data
@@ -20,7 +20,7 @@ delay_conversion ()
   refused_at 1 'Mount its disk' gamma mirror promote offsite
   on_machine gamma umount /var/lib/duet
   mkdir -p "$data/catalog.json.new/obstacle"
-  refused_at 1 'Make room there' gamma mirror states offsite
+  refused_at 1 'Make space there' gamma mirror states offsite
   diff -r "$dir/before/guests" "$system/guests"
   cmp "$dir/before/catalog.json" "$system/catalog.json"
   [ -d "$data/guests" ] || fail 'the conversion has not begun'

@@ -59,7 +59,7 @@ guest_does alpha $disk 'write -P 3 0 12M'
 does alpha volume_snapshot conf shop $disk second
 does alpha volume_rollback_is_possible conf shop $disk first
 fill_disks
-refuses 'needs up to 13 MiB, and this host has room for 0' alpha \
+refuses 'needs up to 13 MiB, and this host has space for 0' alpha \
   volume_rollback_is_possible conf shop $disk first
 on_machine alpha timeout 60 qemu-io -f raw -c 'write -P 4 0 2M' \
   "nbd:unix:/run/guest-$disk" > "$dir/out" 2>&1 || true
@@ -84,7 +84,7 @@ stop_guest alpha $disk
 does alpha volume_snapshot_rollback conf shop $disk second
 use alpha $disk 'read -P 3 0 12M'
 
-# A linked clone keeps its size if there is no room to enlarge its image.
+# A linked clone keeps its size if there is no space to enlarge its image.
 belongs 101 alpha
 belongs 102 alpha
 does alpha alloc_image shop conf 101 raw vm-101-disk-0 8192

@@ -157,7 +157,7 @@ succeeds alpha wait insync vm --timeout=1
 # The hosts of a Proxmox VE cluster can always log in.
 cat "$(root_of beta)/root/.ssh/id_ed25519.pub" \
   >> "$(root_of alpha)/root/.ssh/authorized_keys"
-refused 'has retired the calling host' beta delete vm --data --yes
+refused 'the calling host is retired' beta delete vm --data --yes
 refused 'this host is retired' beta setup alpha --yes
 
 echo '--- beta replaces gamma, whose nodes have failed'

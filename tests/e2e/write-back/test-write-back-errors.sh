@@ -29,7 +29,7 @@ for round in before-crash after-crash; do
   does guest 'h.flush()' ENOSPC
   does guest 'write(0, "refused")' ENOSPC
   does guest 'get(0)' grant
-  [[ $(problem) == *'no room'*'do not reboot'* ]] || fail "$(problem)"
+  [[ $(problem) == *'no space'*'do not reboot'* ]] || fail "$(problem)"
   [ $round = before-crash ] || break
   kill_nbdkit proxy
   start_write_back_proxy

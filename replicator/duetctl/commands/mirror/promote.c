@@ -51,9 +51,10 @@ save_guest (const struct mirror *mirror, const struct entry *entry,
                                  guest.number);
 
   if (!guest.exists && disk_has (mirror, entry, time, DISK_GUEST))
-    complain ("%s: the configuration of its guest cannot be read.  Take that "
-              "of another state from " DATA_FOLDER "/%s" DISK_END "/guests.",
-              entry->volume, mirror->name);
+    complain (
+      "%s: the configuration of its guest cannot be read.  Take that of another restore point from " DATA_FOLDER
+      "/%s" DISK_END "/guests.",
+      entry->volume, mirror->name);
   return !guest.exists ||
     files_save_text (mirror_path (mirror->name, file), guest.text, 0600);
 }
@@ -128,7 +129,7 @@ run_steps (const struct mirror *mirror, struct entry *entry)
       entry->volume,
       life_goes_back (entry) ? "a part of the mirror" : "promoted");
   else if (life_phase (entry) == LIFE_PROMOTED)
-    printf ("%s: promoted, with the state %s\n", entry->promoted,
+    printf ("%s: promoted, with the restore point %s\n", entry->promoted,
             UTC_OF (entry->step_state));
   return done;
 }
@@ -168,10 +169,10 @@ save_group (const struct mirror *mirror, const struct entry *first)
       (!entry->is_doubtful ||
        disk_write (mirror, entry, state, DISK_DAMAGED, disk_mark));
   if (!is_marked || !catalog_add_state (mirror, &group, state, taken))
-    return fail_with (false,
-                      "%s: its returned content is not a state yet.  Fix the "
-                      "error, and run: duetctl finish %s",
-                      first->volume, mirror->name);
+    return fail_with (
+      false,
+      "%s: its returned content is not a restore point yet.  Fix the error, and run: duetctl finish %s",
+      first->volume, mirror->name);
   entry_foreach (entry, &group) {
     entry->made = (uint64_t) time (NULL);
     life_apply (entry, LIFE_STEP);
@@ -180,9 +181,9 @@ save_group (const struct mirror *mirror, const struct entry *first)
       entry->late_state = state;
   }
   if (is_late)
-    complain ("%s: its guest may have written here after the return.  Only the "
-              "held state %s has these writes.",
-              first->volume, UTC_OF (state));
+    complain (
+      "%s: its guest may have written here after the return.  Only the held restore point %s has these writes.",
+      first->volume, UTC_OF (state));
   return promote_save (mirror) && !is_late;
 }
 
@@ -261,16 +262,16 @@ find_named (const struct mirror *mirror, const char *name, uint64_t until)
   if (found.count == 1)
     return found.at[0];
   if (found.count == 0)
-    return fail_with (NULL,
-                      "%s: the mirror has no such state of this volume.  See: "
-                      "duetctl mirror states %s",
-                      name, mirror->name);
+    return fail_with (
+      NULL,
+      "%s: the mirror has no such restore point of this volume.  See: duetctl mirror states %s",
+      name, mirror->name);
   complain ("%s: several volumes have had this name.  Select one:", name);
   entry_foreach (entry, &found)
-    complain ("--volumes=%s: %s, with the newest state %s", entry->copy,
+    complain ("--volumes=%s: %s, with the newest restore point %s", entry->copy,
               entry_is_promoted (entry) ? "promoted"
                 : entry->deleted != 0   ? "deleted"
-                                        : "on the pair",
+                                        : "at the source",
               UTC_OF (catalog_newest (entry)));
   return NULL;
 }
@@ -298,10 +299,11 @@ choose_entries (const struct mirror *mirror, const char *volumes,
       printf ("%s: left out: deleted; use --volumes=%s\n", one->volume,
               one->copy);
     else if (volumes == NULL)
-      printf ("%s: left out: it has no such state\n", one->volume);
+      printf ("%s: left out: it has no such restore point\n", one->volume);
   if (found && chosen->count == 0)
     return fail_with (
-      false, "%s: the mirror has no such state.  See: duetctl mirror states %s",
+      false,
+      "%s: the mirror has no such restore point.  See: duetctl mirror states %s",
       mirror->name, mirror->name);
   return found;
 }
@@ -334,17 +336,17 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
   const char *state = UTC_OF (time);
 
   if (first != NULL && state_until (first, until) != time)
-    complain ("%s: its state is from another time than that of %s.  To get "
-              "one time, select the earlier state with --state.",
-              name, first->volume);
+    complain (
+      "%s: its restore point is from another time than that of %s.  To get one time, select the earlier restore point with --state.",
+      name, first->volume);
   if (is_given (line, OPTION_DRY_RUN))
-    printf ("%s: would get the state %s\n", name, state);
+    printf ("%s: would get the restore point %s\n", name, state);
   if (is_taken)
     complain ("%s: there is another volume of this name.  Rename it, or "
               "select other volumes with --volumes.",
               name);
   if (is_damaged)
-    complain ("%s: the state %s is damaged%s.%s", name, state,
+    complain ("%s: the restore point %s is damaged%s.%s", name, state,
               damage_text (ranges, SIZE_MAX),
               is_given (line, OPTION_FORCE)
                 ? ""
@@ -389,8 +391,9 @@ promote_chosen (struct mirror *mirror, const struct command_line *line,
     else if (life_changes (entry, LIFE_PROMOTE))
       done &= check_promotion (mirror, line, chosen, entry, until);
     else if (life_phase (entry) == LIFE_PROMOTED)
-      printf ("%s: promoted already.  For another state, first use --undo.\n",
-              entry->promoted);
+      printf (
+        "%s: promoted already.  For another restore point, first use --undo.\n",
+        entry->promoted);
   if (!done || is_given (line, OPTION_DRY_RUN))
     return done;
   if (!begin_promotions (mirror, chosen, until))
@@ -414,14 +417,14 @@ hold_chosen (struct mirror *mirror, const struct command_line *line,
                           : held_state (mirror, entry, until);
 
     if (time == 0) {
-      printf ("%s: no such state is held\n", entry->volume);
+      printf ("%s: no such restore point is held\n", entry->volume);
       continue;
     }
     if (!disk_write (mirror, entry, time, DISK_HELD,
                      holds ? disk_mark : NO_STRUCT))
       return false;
     entry->expires_run_s = 0;
-    printf ("%s: the state %s %s\n", entry->volume, UTC_OF (time),
+    printf ("%s: the restore point %s %s\n", entry->volume, UTC_OF (time),
             holds ? "is held" : "can expire again");
   }
   return catalog_save (mirror);
@@ -438,16 +441,15 @@ check_undo (const struct entry *entry, struct strings *lines)
       (!mirror_check_idle (name, mirror_via ()) || !copy_check_peer (name)))
     return false;
   if (entry->is_returning)
-    complain ("%s: its return is unfinished.  After the undo, duetctl list on "
-              "the pair shows how to go back to the old content.",
-              name);
+    complain (
+      "%s: its return is unfinished.  After the undo, duetctl list at the source shows how to go back to the old content.",
+      name);
   uint64_t bytes = mirror_changed_bytes (catalog_local_name (entry), state,
                                          UINT64_MAX);
 
   lists_add_text (
     lines,
-    "%s: a part of the mirror again; %s that were written after the state %s "
-    "are discarded",
+    "%s: a part of the mirror again; %s that were written after the restore point %s are discarded",
     name,
     bytes != UINT64_MAX ? files_text ("up to %s", SIZE_OF (bytes))
                         : "all bytes",
@@ -492,10 +494,10 @@ read_time (const char *text)
     return format_read_utc (text);
   if (end != NULL && *end == '\0' && mktime (&local) > 0)
     return (uint64_t) mktime (&local);
-  return fail_with (0,
-                    "--state=%s: give the name of a state, or a local time "
-                    "such as '2026-03-01 12:00'.",
-                    text);
+  return fail_with (
+    0,
+    "--state=%s: give the name of a restore point, or a local time such as '2026-03-01 12:00'.",
+    text);
 }
 
 static int

@@ -217,8 +217,8 @@ send_volumes (struct mirror *mirror, struct line *line)
 
   source_end (&source);
   if (result.kind != DO_END)
-    complain ("the return is unfinished.  Run the same command again.  If the "
-              "host of the pair is lost, use another one.");
+    complain (
+      "the return is unfinished.  Run the same command again.  If the host of the source is lost, use another one.");
   done &= promote_finish (mirror, false) && result.is_complete;
   fflush (stdout);
   answer.is_complete = done;
@@ -325,10 +325,10 @@ add_arrival (const struct mirror *mirror, struct message_volume volume,
       (is_origin || id[0] == '\0' || entry->arrival.last[0] != '\0' ||
        entry->arrival.resumes || is_empty (found)))
     return true;
-  return fail_with (false,
-                    "%s: on the pair, another volume has this name.  Rename "
-                    "or delete that volume.",
-                    name);
+  return fail_with (
+    false,
+    "%s: at the source, another volume has this name.  Rename or delete that volume.",
+    name);
 }
 
 /* Returns the bytes that ENTRY needs on each host.  The result of a comparison
@@ -376,7 +376,7 @@ provide_volume (struct entry *entry, uint64_t size, const char *via)
   }
   if (strcmp (found, name) == 0)
     return true;
-  printf ("%s: its name on the pair was %s\n", name, found);
+  printf ("%s: its name at the source was %s\n", name, found);
   return mirror_duetctl ("rename", found, name,
                          files_text ("--peer-via=%s", via));
 }
@@ -593,15 +593,14 @@ run_mirror_return (const struct command_line *line)
 
   if (sends == is_given (line, OPTION_FROM) ||
       (sends && is_given (line, OPTION_PEER_VIA)))
-    return fail_with (EXIT_USAGE,
-                      "give --to=HOST at the mirror, or --from=MIRROR on a "
-                      "host of the pair.  --peer-via needs --from.");
+    return fail_with (
+      EXIT_USAGE,
+      "give --to=HOST at the mirror, or --from=MIRROR on a host of the source.  --peer-via needs --from.");
   if (!mirror_check_name (name) || !access_check_host (host))
     return EXIT_USAGE;
   if (!is_given (line, OPTION_YES) &&
       !terminal_confirm (
-        "The promoted volumes replace the pair's volumes of the "
-        "same names."))
+        "The promoted volumes replace the source's volumes of the same names."))
     return EXIT_REFUSED;
   line_auto_t *other = line_connect (
     NULL, host, sends ? REQ_RECEIVE_RETURN : REQ_SEND_RETURN, name);

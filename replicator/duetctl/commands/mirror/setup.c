@@ -228,10 +228,10 @@ check_expiry (const struct mirror *mirror,
 
   if (count == 0 || has_yes)
     return true;
-  return fail_with (false,
-                    "%s: with these settings, %zu of the kept states "
-                    "expire.  If you want that, add --yes.",
-                    mirror->name, count);
+  return fail_with (
+    false,
+    "%s: with these settings, %zu of the kept restore points expire.  If you want that, add --yes.",
+    mirror->name, count);
 }
 
 static bool
@@ -288,8 +288,9 @@ accept_changes (const struct mirror *mirror)
 {
   catalog_foreach (mirror, entry)
     if (entry->has_lost_states) {
-      complain ("%s: the mirror has lost states, and continues without them.",
-                entry->volume);
+      complain (
+        "%s: the mirror has lost restore points, and continues without them.",
+        entry->volume);
       entry->has_lost_states = false;
     }
 }
@@ -475,8 +476,8 @@ read_hosts (const struct command_line *line, struct add_task *task)
   bool valid = task->hosts.count > 0 && !(sends && line->from_count > 0);
 
   if (!valid)
-    complain ("give --to=MIRROR on a host of the pair, or --from=HOST for each "
-              "host of the pair at the mirror.");
+    complain (
+      "give --to=MIRROR on a host of the source, or --from=HOST for each host of the source at the mirror.");
   vector_foreach (host, task->hosts)
     valid &= access_check_host (*host);
   return valid;
@@ -509,8 +510,7 @@ revoke_login (const char *name, const char *mirror, struct pairs root_keys)
   return show_revocation (name, result) ||
     fail_with (
            false,
-           "%s: root of the source may still log in at the mirror, and erase "
-           "its states.  Run there: duetctl mirror add %s",
+           "%s: root of the source may still log in at the mirror, and erase its restore points.  Run there: duetctl mirror add %s",
            name, name);
 }
 
@@ -635,8 +635,7 @@ add_locally (const struct command_line *line)
   if (concerns_source)
     return fail_with (
       EXIT_USAGE,
-      "%s: only --retain is changed here.  For the other settings, run "
-      "the command on the source.",
+      "%s: only --retain is changed here.  For the other settings, run the command at the source.",
       mirror.name);
   if (!change_at_mirror (&mirror, &changes, is_given (line, OPTION_YES)))
     return EXIT_REFUSED;
@@ -793,17 +792,18 @@ run_mirror_remove (const struct command_line *line)
   if (!mirror_open (&mirror, name))
     return EXIT_REFUSED;
   if (with_data && mirror.catalog == NULL)
-    return fail_with (EXIT_USAGE,
-                      "--data: the pair cannot delete the states.  Run the "
-                      "command at the mirror.");
+    return fail_with (
+      EXIT_USAGE,
+      "--data: the source cannot delete the restore points.  Run the command at the mirror.");
   if (with_data && !is_given (line, OPTION_YES) &&
-      !terminal_confirm ("Delete all states of this mirror?"))
+      !terminal_confirm ("Delete all restore points of this mirror?"))
     return EXIT_REFUSED;
   if (!remove_mirror (&mirror, with_data, peer_via (line)))
     return EXIT_REFUSED;
-  printf ("%s: removed%s\n", name,
-          with_data ? ""
-                    : ".  The states stay until you run the command with "
-                      "--data at the mirror.");
+  printf (
+    "%s: removed%s\n", name,
+    with_data
+      ? ""
+      : ".  The restore points stay until you run the command with --data at the mirror.");
   return EXIT_OK;
 }

@@ -110,8 +110,8 @@ show_states (struct state_rows rows)
   table_print (stdout, table, "llrll", 0);
   vector_foreach (row, rows)
     if (row->ranges.count > 0)
-      complain ("%s: the state %s is damaged%s.", row->volume, row->state,
-                damage_text (row->ranges, SIZE_MAX));
+      complain ("%s: the restore point %s is damaged%s.", row->volume,
+                row->state, damage_text (row->ranges, SIZE_MAX));
 }
 
 int
@@ -137,6 +137,6 @@ run_mirror_states (const struct command_line *line)
   else if (rows.count > 0)
     show_states (rows);
   else
-    printf ("There is no such state yet: duetctl mirror list\n");
+    printf ("There is no such restore point yet: duetctl mirror list\n");
   return done ? EXIT_OK : EXIT_REFUSED;
 }

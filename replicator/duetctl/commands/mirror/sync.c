@@ -46,14 +46,15 @@ show_result (const struct mirror *mirror, enum round_mode mode,
     complain ("%s: %s", mirror->name, text);
   }
   if (different > 0)
-    complain ("%s: %s differed from the pair.  The new state is repaired, but "
-              "older states may be damaged.  Check the disks of the mirror.",
-              mirror->name, SIZE_OF (different));
+    complain (
+      "%s: %s differed from the source.  The new restore point is repaired, but older restore points may be damaged.  Check the disks of the mirror.",
+      mirror->name, SIZE_OF (different));
   if (status == EXIT_OK && mode >= ROUND_NOW && end.is_idle)
-    printf ("%s: the pair has no volume for this mirror\n", mirror->name);
+    printf ("%s: the source has no volume for this mirror\n", mirror->name);
   else if (status == EXIT_OK && mode >= ROUND_NOW)
-    printf ("%s: the mirror has a new state%s\n", mirror->name,
-            mode == ROUND_VERIFY ? ", and all its data equals the pair's" : "");
+    printf ("%s: the mirror has a new restore point%s\n", mirror->name,
+            mode == ROUND_VERIFY ? ", and all its data equals the source's"
+                                 : "");
   return status;
 }
 
@@ -283,7 +284,7 @@ compare (struct mirror *mirror, bool is_scheduled)
   if (status != EXIT_OK)
     verified.problem = status == EXIT_DIFFERENT
       ? "has found a difference or a damage"
-      : "could not compare with the pair";
+      : "could not compare with the source";
   if (status == EXIT_OK || (is_scheduled && !run_was_interrupted ()))
     files_publish (path, AS (mirror_verified, &verified));
   return status;
