@@ -8,6 +8,7 @@
 
 #include "create.h"
 #include "delete.h"
+#include "name-lock.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/request.h"
 
@@ -176,7 +177,8 @@ delete_resume (const char *name, bool on_peer)
 int
 delete_finish (const char *name)
 {
-  CLEANUP_CLOSE int lock = task_lock (name, true);
+  AUTO (task_deletion, task) = task_content_deletion (name);
+  CLEANUP_CLOSE int lock = name_lock (name, task.peer.via, true);
 
   return lock != -1 ? delete_resume (name, true) : EXIT_REFUSED;
 }

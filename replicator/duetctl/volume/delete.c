@@ -23,6 +23,7 @@
 #include "create.h"
 #include "delete.h"
 #include "deleted.h"
+#include "name-lock.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/request.h"
@@ -242,6 +243,11 @@ delete_second (const struct volume_request *request,
   struct client_query clients = { .volume = request->name, .conf = conf };
   int status = EXIT_NO_VOLUME;
 
+  /* A first node without this volume may have it under the new name. */
+  if (request->ids == NULL && task_exists (request->name, TASK_RENAME))
+    return fail_with (EXIT_REFUSED, "%s: %s: run duetctl finish %s first.",
+                      request->name, task_describe (TASK_RENAME),
+                      request->name);
   if (conf == NULL && is_volume (request->name) &&
       !check_place (request->name, conf))
     return EXIT_REFUSED;
@@ -365,7 +371,8 @@ delete_volume (const struct volume_request *request)
     volume_report_missing (request->name);
     return absent;
   }
-  CLEANUP_CLOSE int lock = task_lock (request->name, !request->second);
+  CLEANUP_CLOSE int lock = name_lock (request->name, request->peer_via,
+                                      !request->second);
   int status = lock != -1 ? rename_undo (request->name, false) : EXIT_REFUSED;
   if (status == EXIT_OK)
     status = delete_locked (request);

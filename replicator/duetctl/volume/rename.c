@@ -15,6 +15,7 @@
 #include "duetctl/host/await.h"
 #include "duetctl/status/clients.h"
 #include "delete.h"
+#include "name-lock.h"
 #include "duetctl/host/left-files.h"
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool.h"
@@ -268,14 +269,15 @@ rename_undo (const char *name, bool on_peer)
  * each other.  Returns false after printing an error.
  */
 static bool
-lock_names (int *lower, int *upper, const char *a, const char *b, bool first)
+lock_names (int *lower, int *upper, const char *a, const char *b,
+            const char *via, bool first)
 {
   int order = strcmp (a, b);
 
-  *lower = task_lock (order < 0 ? a : b, first);
+  *lower = name_lock (order < 0 ? a : b, via, first);
   if (*lower == -1 || order == 0)
     return *lower != -1;
-  *upper = task_lock (order < 0 ? b : a, first);
+  *upper = name_lock (order < 0 ? b : a, via, first);
   return *upper != -1;
 }
 
@@ -286,7 +288,8 @@ rename_finish (const char *name)
   CLEANUP_CLOSE int lower = -1, upper = -1;
 
   if (!lock_names (&lower, &upper, name,
-                   conf_is_volume (task.new_name) ? task.new_name : name, true))
+                   conf_is_volume (task.new_name) ? task.new_name : name,
+                   task.peer.via, true))
     return EXIT_REFUSED;
   return rename_undo (name, true);
 }
@@ -445,7 +448,10 @@ rename_locked (const struct volume_request *request)
     return EXIT_REFUSED;
   conf = is_volume (name) ? conf_files_read (name)
                           : volume_read_conf (request->new_name);
-  if (conf == NULL && is_volume (name))
+  /* A pending deletion would not find the first node's copy by its new name. */
+  if (conf == NULL &&
+      (is_volume (name) ||
+       (request->second && !check_no_task (name, TASK_DELETE))))
     return EXIT_REFUSED;
   status = conf != NULL ? rename_checked (request, conf) : EXIT_NO_VOLUME;
   if (status == EXIT_NO_VOLUME && (conf == NULL || !request->second))
@@ -466,7 +472,7 @@ rename_volume (const struct volume_request *request)
     return EXIT_NO_VOLUME;
   }
   if (!lock_names (&lower, &upper, request->name, request->new_name,
-                   !request->second))
+                   request->peer_via, !request->second))
     return EXIT_REFUSED;
   return rename_locked (request);
 }

@@ -7,6 +7,7 @@
  *   delete.h     delete
  *   deleted.h    what a deletion keeps
  *   rename.c     rename
+ *   name-lock.h  keeps these commands apart
  *   pool-task.c  adds and removes pools, with pool-hosts.c
  */
 #ifndef DUET_DUETCTL_VOLUMES_H
