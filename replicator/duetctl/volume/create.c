@@ -36,6 +36,8 @@
 #include "duetctl/run/request.h"
 #include "base/values.h"
 #include "image-file.h"
+#include "name-lock.h"
+#include "net/time-limits.h"
 
 enum {
   POLL_MS = 20,
@@ -53,6 +55,12 @@ create_get_size (const struct creation *creation)
 
   values_size (creation->request->size, &size);
   return size;
+}
+
+static bool
+lacks_data (const struct creation *creation)
+{
+  return access (creation->file, F_OK) == -1 && errno == ENOENT;
 }
 
 bool
@@ -222,6 +230,11 @@ start_alone (struct creation *creation)
   const char *name = creation->request->name;
   int status = EXIT_REFUSED;
 
+  if (creation->request->keep && lacks_data (creation))
+    return fail_with (EXIT_UNREACHABLE,
+                      "%s: %s cannot be reached, and only that host may have "
+                      "the data.  Start it, and run the command again.",
+                      name, creation->pair->nodes[1 - creation->me].name);
   creation->alone = true;
   if (new_conf_rewrite (creation) && units_start (name) == EXIT_OK)
     status = await_peer (creation);
@@ -389,14 +402,18 @@ import (struct creation *creation)
     : EXIT_REFUSED;
 }
 
-/* Ends the task after a failure, and deletes the volume on the other node.  ID
- * is as for delete_plan_on_peer.
+/* Ends the task after a failure, and deletes the volume on the other node.  A
+ * kept copy there counts as used, so only its id allows that deletion.
  */
 static void
-cancel_task (const struct creation *creation, bool undo_here, const char *id)
+cancel_task (const struct creation *creation, bool undo_here)
 {
   const struct volume_request *request = creation->request;
-  bool planned = creation->may_be_on_peer && delete_plan_on_peer (creation, id);
+  char id[ID_TEXT];
+  bool planned = creation->may_be_on_peer &&
+    delete_plan_on_peer (creation,
+                         existing_volume_id (NULL, creation->file, id) ? id
+                                                                       : NULL);
 
   if (!undo_here || undo_creation (creation))
     task_end (request->name, TASK_CREATE);
@@ -410,7 +427,6 @@ static void
 abort_creation (const struct creation *creation)
 {
   const struct volume_request *request = creation->request;
-  char id[ID_TEXT];
 
   if (run_was_interrupted ())
     complain ("%s: %s; the incomplete volume is deleted.", request->name,
@@ -422,8 +438,18 @@ abort_creation (const struct creation *creation)
    * an id after the read.
    */
   units_stop (request->name);
-  cancel_task (creation, true,
-               existing_volume_id (NULL, creation->file, id) ? id : NULL);
+  cancel_task (creation, true);
+}
+
+/* An earlier volume may have left its metadata and the state of its proxy.  An
+ * interrupted purge leaves the metadata too, and no node starts on that alone.
+ */
+static bool
+delete_remains (const struct creation *creation)
+{
+  if (!creation->request->keep)
+    return delete_data (creation->request->name, creation->file);
+  return !lacks_data (creation) || delete_copy (NULL, creation->file);
 }
 
 /* Creates the volume on both nodes.  Sets *AWAY if the other node cannot be
@@ -433,10 +459,8 @@ static int
 create_and_start (struct creation *creation, bool *away)
 {
   const struct volume_request *request = creation->request;
-  /* An earlier volume may have left its metadata and the state of its proxy. */
-  int status = request->keep || delete_data (request->name, creation->file)
-    ? new_conf_write (creation)
-    : EXIT_REFUSED;
+  int status = delete_remains (creation) ? new_conf_write (creation)
+                                         : EXIT_REFUSED;
 
   if (status == EXIT_OK)
     status = import (creation);
@@ -467,12 +491,12 @@ create_from_scratch (struct creation *creation)
   if (run_timed_out ()) {
     complain ("%s: the time limit is over; nothing was created.",
               request->name);
-    cancel_task (creation, false, NULL);
+    cancel_task (creation, false);
     return EXIT_TIMEOUT;
   }
   if (!existing_check_free (creation) || !create_check_size (creation) ||
       !open_image (creation) || !write_task (creation)) {
-    cancel_task (creation, false, NULL);
+    cancel_task (creation, false);
     return EXIT_REFUSED;
   }
   creation->keeps_data = request->keep;
@@ -551,6 +575,22 @@ resume_creation (struct creation *creation, const struct volume_conf *conf)
   return status;
 }
 
+/* Has the other node the task file (task.h) of a creation with this name? */
+static bool
+peer_has_begun (const struct creation *creation)
+{
+  const struct remote_target peer = { .via = creation->request->peer_via,
+                                      .node = peer_of (creation),
+                                      .is_quiet = true };
+  CLEANUP_FREE char *answer = remote_script (
+    &peer, "[ ! -e \"$1\" ] || echo exists",
+    WORDS (
+      files_text ("%s/%s.creating", conf_folder (), creation->request->name)),
+    LIMIT_SSH_LOGIN_MS);
+
+  return answer != NULL && answer[0] != '\0';
+}
+
 /* Runs "duetctl finish" on the other node, because the same create may have
  * been started and interrupted there.  Returns false after printing an error if
  * that node refuses the login.
@@ -568,10 +608,14 @@ let_peer_finish (struct creation *creation)
   creation->peer_is_away = peer == PEER_AWAY;
   /* Skip this step in "duetctl finish", or each node would wait for the other.
    */
-  if (peer == PEER_READY && !task_is_finishing ())
+  if (peer == PEER_READY && !task_is_finishing ()) {
+    bool has_begun = peer_has_begun (creation);
+
     creation->peer_has_finished = remote_run_quietly (request->peer_via,
                                                       peer_of (creation),
-                                                      words) == EXIT_OK;
+                                                      words) == EXIT_OK &&
+      has_begun;
+  }
   return peer != PEER_REFUSES;
 }
 
@@ -625,7 +669,9 @@ create (struct creation *creation)
    * this node, and that process needs the lock.
    */
   if (let_peer_finish (creation))
-    lock = task_lock (request->name, !request->second);
+    lock = name_lock (request->name,
+                      creation->peer_is_away ? NULL : request->peer_via,
+                      !request->second);
   /* Meanwhile, another command may have completed or deleted the volume. */
   if (lock != -1 && task_is_finishing () &&
       !task_exists (request->name, TASK_CREATE))

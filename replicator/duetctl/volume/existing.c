@@ -200,8 +200,14 @@ existing_is_repeated (const struct creation *creation,
   const char *size = now->conf != NULL ? conf_value (now->conf, "size") : NULL;
   bool by_peer = creation->peer_has_finished &&
     (!before->exists || before->use < USE_SERVED);
+  /* Once the nodes have connected, the other one can serve alone.  But this
+   * copy lacks the image of --from.
+   */
+  bool may_be_used = now->use == USE_SERVED ||
+    (now->use == USE_CONNECTED && now->begun &&
+     creation->request->from == NULL);
 
-  return !creation->request->second && now->exists && now->use == USE_SERVED &&
+  return !creation->request->second && now->exists && may_be_used &&
     (before->begun || now->begun || by_peer) && size != NULL &&
     strcmp (size, creation->request->size) == 0;
 }
