@@ -5,6 +5,7 @@
  */
 #include "duetctl/volume/deleted.h"
 
+#include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/commands/answers.h"
 #include "duetctl/output/table.h"
@@ -71,6 +72,7 @@ run_list_deleted (const struct command_line *line)
 {
   AUTO (deleted_list, list) = deleted_list_all (line->peer_via);
 
+  strings_clear (&list.begun_names);
   if (!commands_needs_text (line, list.exists, AS (deleted_list, &list)))
     return list.exists ? EXIT_OK : EXIT_REFUSED;
   if (list.copies.count > 0)
@@ -154,6 +156,10 @@ int
 run_undelete (const struct command_line *line)
 {
   const char *name = line->words[0];
+  CLEANUP_CLOSE int lock = deleted_lock (name, line->peer_via, true);
+
+  if (lock == -1)
+    return EXIT_REFUSED;
   AUTO (deleted_list, list) = deleted_list_all (line->peer_via);
   CLEANUP_VECTOR struct deleted_copies copies = select_copies (line, &list);
 
@@ -196,6 +202,28 @@ purge_copy (const struct command_line *line, const struct deleted_copy *copy)
   return deleted_purge_here (copy->name, copy->pool, copy->id);
 }
 
+/* An interrupted "undelete" has no lock, but still takes effect: by its task in
+ * a pair, and by the record in a cluster.  The hosts of a cluster follow here,
+ * so that they know which of their files are in use.
+ */
+static bool
+check_not_returning (const char *name, const char *via)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  complain_silence (true);
+  if (via != NULL && cluster_exists () && cluster_open (&cluster))
+    calls_sync_all (&cluster, "");
+  complain_silence (false);
+  AUTO (deleted_list, list) = deleted_list_all (via);
+
+  return !lists_has_text (list.begun_names, name) ||
+    fail_with (false,
+               "%s is not yet created on both nodes, and may need this data.  "
+               "Nothing was changed.  Run on both hosts: duetctl finish %s",
+               name, name);
+}
+
 int
 run_purge (const struct command_line *line)
 {
@@ -215,6 +243,10 @@ run_purge (const struct command_line *line)
     if (!terminal_confirm ("Delete this data and its snapshots?"))
       return fail_with (EXIT_REFUSED, "%s: nothing was changed.", name);
   }
+  CLEANUP_CLOSE int lock = deleted_lock (name, line->peer_via, true);
+
+  if (lock == -1 || !check_not_returning (name, line->peer_via))
+    return EXIT_REFUSED;
   vector_foreach (copy, copies) {
     if (purge_copy (line, copy) != EXIT_OK)
       return fail_with (EXIT_REFUSED, "%s: its data is still on %s.", name,
@@ -236,6 +268,11 @@ answer_deleted (struct request *)
 int
 answer_purge (struct volume_request *request)
 {
+  /* This step goes on if the command is killed, whose lock then ends. */
+  CLEANUP_CLOSE int lock = deleted_lock (request->name, NULL, false);
+
+  if (lock == -1)
+    return EXIT_REFUSED;
   return deleted_purge_here (request->name,
                              request->pool != NULL ? request->pool : "",
                              request->ids != NULL ? request->ids : "");

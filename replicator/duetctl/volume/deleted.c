@@ -14,6 +14,7 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/request.h"
+#include "name-lock.h"
 
 #define SELF deleted_copy
 static SCHEMA_STRUCT (deleted_copy, OBJECT, FIELD (name, "volume"),
@@ -30,21 +31,20 @@ SCHEMA_VECTOR (deleted_copies, LIST, deleted_copy);
 SCHEMA_STRUCT (deleted_list, OBJECT, FIELD_EXISTS (exists),
                FIELD_OF (deleted_copies, copies, "copies", .always = true),
                FIELD_OF (strings, live_ids, "live_ids"),
-               FIELD_OF (strings, missing_hosts, "missing_hosts"));
+               FIELD_OF (strings, missing_hosts, "missing_hosts"),
+               FIELD_OF (strings, begun_names, "begun_names"));
 #undef SELF
 
 /* ---------------------------------------------------------------- this host */
 
-struct pairs
-deleted_find_files (const struct volume_conf *pair)
+static struct pairs
+find_unused_files (const struct volume_conf *pair,
+                   const struct volumes *volumes)
 {
-  CLEANUP_VOLUMES struct volumes volumes = {};
   AUTO (strings, pools) = pool_list (pair);
   struct pairs files = {};
   char folder[POOL_PATH];
 
-  if (!volumes_list (&volumes))
-    return files;
   vector_foreach (pool, pools) {
     if (pool_health_is_down (pair, *pool, NULL))
       continue;
@@ -55,8 +55,8 @@ deleted_find_files (const struct volume_conf *pair)
       if (files_exists (files_text ("%s.duet", *path)))
         lists_set (&files, *path, *pool);
   }
-  for (size_t i = 0; i < volumes.count; i++) {
-    const struct volume *volume = &volumes.list[i];
+  for (size_t i = 0; i < volumes->count; i++) {
+    const struct volume *volume = &volumes->list[i];
     CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
 
     if (file != NULL && !conf_is_elsewhere (volume->conf))
@@ -65,24 +65,34 @@ deleted_find_files (const struct volume_conf *pair)
   return files;
 }
 
-/* The pool of an invalid VOLUME.conf is unknown.  And during a rename, files
- * have a name without a VOLUME.conf.
- */
-static bool
-may_be_in_use (const char *name, const char *file)
+struct pairs
+deleted_find_files (const struct volume_conf *pair)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  AUTO (left_notes, left) = left_files_load ();
+  CLEANUP_VOLUMES struct volumes volumes = {};
+
+  return volumes_list (&volumes) ? find_unused_files (pair, &volumes)
+                                 : (struct pairs){};
+}
+
+/* Returns the names whose files may be in use without a valid VOLUME.conf: that
+ * file is invalid, or a creation or a rename is not complete.
+ */
+static struct strings
+list_busy_names (const struct volumes *volumes)
+{
+  struct strings names = task_list (TASK_CREATE);
   AUTO (strings, renamed) = task_list (TASK_RENAME);
 
   vector_foreach (old, renamed) {
     AUTO (task_rename, task) = task_content_rename (*old);
 
-    if (strcmp (*old, name) == 0 || strcmp (task.new_name, name) == 0)
-      return true;
+    lists_add_text (&names, "%s", *old);
+    lists_add_text (&names, "%s", task.new_name);
   }
-  return (conf == NULL && is_volume (name)) || left_files_names (left, file) ||
-    task_exists (name, TASK_CREATE);
+  for (size_t i = 0; i < volumes->count; i++)
+    if (volumes->list[i].conf == NULL)
+      lists_add_text (&names, "%s", volumes->list[i].name);
+  return names;
 }
 
 static struct deleted_copy
@@ -143,16 +153,20 @@ deleted_list_here (void)
 
   if (pair == NULL || !volumes_list (&volumes))
     return list;
-  AUTO (pairs, files) = deleted_find_files (pair);
+  AUTO (pairs, files) = find_unused_files (pair, &volumes);
+  AUTO (strings, busy) = list_busy_names (&volumes);
+  AUTO (left_notes, left) = left_files_load ();
   int me = conf_this_node (pair, host);
 
   list.exists = true;
   list.live_ids = list_live_ids (&volumes);
+  list.begun_names = task_list (TASK_CREATE);
   vector_foreach (file, files) {
     char *name = files_text ("%s", basename (file->key));
 
     *strrchr (name, '.') = '\0';
-    if (conf_is_volume (name) && !may_be_in_use (name, file->key))
+    if (conf_is_volume (name) && !lists_has_text (busy, name) &&
+        !left_files_names (left, file->key))
       vector_add (
         &list.copies,
         describe (name, file, me != -1 ? pair->nodes[me].name : host));
@@ -170,6 +184,20 @@ find_copy (const struct deleted_list *list, const char *name, const char *pool,
         strcmp (copy->id, id) == 0 && !lists_has_text (list->live_ids, id))
       return copy;
   return NULL;
+}
+
+int
+deleted_lock (const char *name, const char *via, bool first)
+{
+  char lock[sizeof ".deleted-" + CONF_VOLUME];
+
+  if (!conf_is_volume (name))
+    return fail_with (-1,
+                      "%s: no data of a deleted volume has this name.  See: "
+                      "duetctl list --deleted",
+                      name);
+  snprintf (lock, sizeof lock, ".deleted-%s", name);
+  return name_lock (lock, via, first);
 }
 
 int
@@ -206,6 +234,8 @@ add_host (struct deleted_list *all, const char *via,
     lists_add_text (&all->missing_hosts, "%s", node->name);
   vector_foreach (id, there.live_ids)
     lists_add_text (&all->live_ids, "%s", *id);
+  vector_foreach (name, there.begun_names)
+    lists_add_text (&all->begun_names, "%s", *name);
   vector_foreach (copy, there.copies)
     vector_add (&all->copies, *copy);
   there.copies.count = 0;

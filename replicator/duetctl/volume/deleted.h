@@ -23,6 +23,7 @@ struct deleted_list {
   struct deleted_copies copies;
   struct strings live_ids;      /* of the volumes that exist */
   struct strings missing_hosts; /* they have not answered */
+  struct strings begun_names;   /* their creation is not complete */
 };
 
 SCHEMA_DECLARE (deleted_copies);
@@ -40,6 +41,10 @@ struct deleted_list deleted_list_here (void);
  * exists on any host is left out.
  */
 struct deleted_list deleted_list_all (const char *via);
+/* Keeps the commands apart that use or remove the deleted copies of NAME.  It
+ * is like name_lock, whose lock such a command takes later.
+ */
+int deleted_lock (const char *name, const char *via, bool first);
 /* Deletes the files of the deleted volume NAME in POOL, if it has this ID.
  * Returns the exit status.
  */
