@@ -580,6 +580,10 @@ load_job (struct change *change)
 {
   const struct job *job = change->context;
 
+  /* The command may have waited for "duetctl host add". */
+  if (change->request.is_cluster && !conf_is_cluster (job->pair))
+    return fail_with (EXIT_REFUSED,
+                      "the pair has become a cluster.  Run the command again.");
   if (job->work->via != NULL)
     change_add_hosts (change, job->pair, job->work->via);
   return EXIT_OK;
