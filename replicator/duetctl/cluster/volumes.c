@@ -35,6 +35,37 @@ check_free (const struct cluster *cluster, const char *name)
                name);
 }
 
+/* Returns a host of the volume KEY that has not reported its copy, or NULL. */
+static const char *
+find_silent_host (const struct cluster *cluster, const char *key)
+{
+  vector_foreach (host, cluster_entry (cluster, key)->hosts)
+    if (!reported_copy (cluster_report_of (cluster, host->key), key)->exists)
+      return host->key;
+  return NULL;
+}
+
+/* After a pair has grown, a host finds the entry of its copy by the name.  If
+ * that name changed first, the copy would stay outside the cluster.
+ */
+static bool
+check_adopted (struct cluster *cluster, const char *name, const char *key)
+{
+  const struct cluster_etcd_move *move = &cluster->record.etcd_move;
+
+  if (move->revision != 1 || cluster_entry (cluster, key)->serial != 0 ||
+      find_silent_host (cluster, key) == NULL)
+    return true;
+  calls_sync_all (cluster, "");
+  const char *host = find_silent_host (cluster, key);
+
+  return host == NULL || lists_get (move->parts, host) == NULL ||
+    fail_with (false,
+               "%s: %s has not yet joined the cluster.  Nothing was changed.  "
+               "See duetctl health, and run the command again.",
+               name, cluster_host_name (cluster, host));
+}
+
 /* ------------------------------------------------------------------- delete */
 
 static bool
@@ -605,6 +636,8 @@ cluster_change_volume (const struct volume_request *request)
                       "%s: this host does not have its current configuration.  "
                       "See duetctl list, or use another host.",
                       request->name);
+  if (!check_adopted (&cluster, request->name, work.key))
+    return EXIT_REFUSED;
   return (request->new_name != NULL ? rename_in_cluster : delete_in_cluster) (
            &cluster, &work, &clients)
     ? EXIT_OK
