@@ -89,6 +89,8 @@ int interruptions_run (struct process *process);
 /* --------------------------------------------------------------- meetings.c */
 
 void meet_other_operation (struct node *node);
+void purge_and_undelete (struct node *node);
+void repeat_bad_meetings (struct node *node);
 
 /* ------------------------------------------------------------ disk-drills.c */
 

@@ -9,6 +9,9 @@ CLUSTER_SRC := $(call sources_in,duetctl/cluster) \
 CLUSTER_MUTABLE := $(CLUSTER_SRC) replicator/duetctl/change/change.c \
   replicator/duetctl/apply/new-etcd.c replicator/duetctl/apply/preview.c \
   replicator/duetctl/host/claim.c replicator/duetctl/host/metadata.c \
+  replicator/duetctl/commands/deleted.c \
+  $(patsubst %,replicator/duetctl/volume/%.c,create delete delete-task \
+    existing name-lock rename) \
   replicator/shared/health/node-findings.c
 CLUSTER_SIM := $(BUILD)/cluster-sim
 # These files make a run faster, but would hide faults from a sanitizer.

@@ -4,8 +4,8 @@
  */
 #include <wordexp.h>
 
-#include "admin.h"
 #include "health/advice.h"
+#include "pair.h"
 
 enum {
   COMMANDS_MAX = 256,
@@ -119,6 +119,8 @@ run_job (struct process *process)
 
   trace ("EXIT %d: %s %s", status, job->verb, job->name);
   rules_check_status (job, status);
+  if (world.is_pair)
+    pair_advice_note_exit (process, status);
   if (status == EXIT_OK && job->volume != NULL)
     job->volume->is_created = true;
   return status;
@@ -155,6 +157,8 @@ command_start (struct host *host, const char *line)
                                            (const char *const *) job->words);
 
   process->job = job;
+  if (world.is_pair)
+    pair_rules_note_start (job);
   trace ("COMMAND %s/%d: %s", host->name, process->pid, line);
   require (command_count < COMMANDS_MAX, "there are too many commands");
   return commands[command_count++] = process;

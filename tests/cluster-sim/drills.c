@@ -1003,6 +1003,7 @@ static const struct {
   DRILL (name_dead_disk),
   DRILL (follow_printed_advice),
   DRILL (meet_other_operation),
+  DRILL (purge_and_undelete),
 };
 
 const char *

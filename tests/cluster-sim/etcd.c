@@ -65,9 +65,12 @@ store (struct model_etcd *etcd, struct model_key *key, json_t *text)
 
 /* ---------------------------------------------------------------- for nodes */
 
+/* A node without etcd has no CLIENT, and never waits for an answer. */
 bool
 etcd_model_answers (const struct etcd *client)
 {
+  if (client == NULL)
+    return true;
   const struct member *member = quorum_reach (client);
 
   return member != NULL && quorum_is_connected (member) &&
@@ -77,14 +80,19 @@ etcd_model_answers (const struct etcd *client)
 bool
 etcd_model_takes_writes (const struct etcd *client)
 {
-  return etcd_model_answers (client) &&
-    world.now_ms >= client->instance->full_until_ms;
+  return client == NULL ||
+    (etcd_model_answers (client) &&
+     world.now_ms >= client->instance->full_until_ms);
 }
 
 struct model_key *
 etcd_model_key (struct model_etcd *etcd, uint64_t volume)
 {
-  return find_key (etcd, files_text (CLUSTER_PREFIX "%016" PRIx64, volume));
+  bool is_witness = world.is_pair && etcd->member_count == 1;
+
+  return find_key (etcd,
+                   files_text ("%s%016" PRIx64,
+                               is_witness ? "/duet/" : CLUSTER_PREFIX, volume));
 }
 
 void

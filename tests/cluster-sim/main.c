@@ -7,7 +7,7 @@
 #include <getopt.h>
 #include <sys/wait.h>
 
-#include "admin.h"
+#include "pair.h"
 #include "queue.h"
 #include "rooms.h"
 
@@ -27,21 +27,24 @@ typeof (fork) __real_fork;
 typeof (getenv) __real_getenv;
 typeof (waitpid) __real_waitpid;
 
-/* All seeds with the same number of hosts share the setup of their cluster. */
+/* All seeds with the same number of hosts share their setup. */
 static void
 prepare_world (uint64_t seed, int count)
 {
-  static struct model_world clusters[HOSTS_MAX + 1];
+  static struct model_world setups[2][HOSTS_MAX + 1];
+  bool is_pair = pair_has_drill (drills_wanted);
+  struct model_world *setup = &setups[is_pair][count];
 
   world.seed = seed;
-  if (clusters[count].host_count == 0) {
+  if (setup->host_count == 0) {
     world_create ();
+    world.is_pair = is_pair;
     while (world.host_count < count)
       world_add_host ();
-    process_schedule (admin_set_up);
-    clusters[count] = world;
+    process_schedule (is_pair ? pair_set_up : admin_set_up);
+    *setup = world;
   }
-  world = clusters[count];
+  world = *setup;
   world.seed = world.pool_seed = seed;
   world.random = splitmix_hash (seed);
 }
@@ -73,6 +76,9 @@ choose_host_count (uint64_t seed)
 {
   uint64_t random = splitmix_hash (seed);
 
+  /* The third host of a pair is its witness. */
+  if (pair_has_drill (drills_wanted))
+    return CONF_NODES + (int) (random / 16 % 2);
   return 3 + (int) (random / 16 % (random % 16 == 0 ? HOSTS_MAX - 2 : 2));
 }
 
@@ -102,7 +108,7 @@ run_seeds (uint64_t first, uint64_t count, bool keeps_going)
 
   for (; done < count && (failed == 0 || keeps_going); done++)
     failed += !run_seed (first + done, choose_host_count (first + done),
-                         admin_run);
+                         pair_has_drill (drills_wanted) ? pair_run : admin_run);
   dprintf (STDOUT_FILENO,
            "%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed%s%s%s%s%s\n",
            done, first, failed, drills_wanted[0] != '\0' ? ", --drill " : "",
@@ -134,6 +140,10 @@ run_as_test (void)
     if (!run_seeds (1, seeds / SLOWNESS, false))
       return false;
   }
+  for (unsigned i = 0, seeds;
+       (drills_wanted = pair_drill_name (i, &seeds)) != NULL; i++)
+    if (!run_seeds (1, seeds / SLOWNESS, false))
+      return false;
   drills_wanted = "";
   queue_is_used = true;
   if (!run_seeds (1, count, false))

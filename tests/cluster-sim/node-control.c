@@ -327,9 +327,29 @@ WRAP (void, control_query_end, struct control_query *query)
 
 /* ------------------------------------------------------------------ content */
 
-/* The modelled nodes choose their primary without a client. */
-WRAP (void, create_use_once, const char *name UNUSED)
+/* The modelled nodes choose their primary without a client.  In a pair, duetctl
+ * tells by the second generation that a volume was used.
+ */
+WRAP (int, nbd_aio_connect_unix, struct nbd_handle *nbd UNUSED,
+      const char *path)
 {
+  for (int i = 0; i < NODES_MAX && world.is_pair; i++) {
+    struct node *node = running->host->nodes[i];
+
+    if (node != NULL && is_word (path, files_text (PROXY_SOCKET, node->name)))
+      node_meet_client (node);
+  }
+  return 0;
+}
+
+WRAP (int, nbd_aio_is_ready, struct nbd_handle *nbd UNUSED)
+{
+  return true;
+}
+
+WRAP (int, nbd_shutdown, struct nbd_handle *nbd UNUSED, uint32_t flags UNUSED)
+{
+  return 0;
 }
 
 WRAP (bool, create_check_size, const struct creation *creation UNUSED)
@@ -337,16 +357,30 @@ WRAP (bool, create_check_size, const struct creation *creation UNUSED)
   return true;
 }
 
-WRAP (bool, create_import, struct creation *creation)
+WRAP (bool, image_import, const struct image *image UNUSED, const char *file,
+      uint64_t size UNUSED)
 {
-  if (pools_access (creation->file, true) == -1)
+  if (pools_access (file, true) == -1)
     return fail_with (false, "the image cannot be stored.");
-  struct inode *data = disk_create (running->host->disk, creation->file);
+  struct inode *data = disk_create (running->host->disk, file);
 
   disk_resize (data, BLOCKS * BLOCK);
   disk_write_block (data, 0, IMPORTED_WRITE);
   return world_begin_call () == FAULT_NONE ||
     fail_with (false, "the image cannot be read.");
+}
+
+WRAP (bool, image_open, const char *from, const char *format UNUSED,
+      struct image *image)
+{
+  *image = (struct image){ .path = strdup (from), .size = BLOCKS * BLOCK };
+  return true;
+}
+
+WRAP (bool, image_check, const char *from UNUSED,
+      const struct image *image UNUSED)
+{
+  return true;
 }
 
 WRAP (void, image_close, struct image *image UNUSED)

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nodes.c: a model of two nodes with arbiter=etcd.  Their metadata has the real
- * format, because duetctl reads it.  tests/sim tests the real nodes.
+ * nodes.c: a model of two nodes.  Their metadata has the real format, because
+ * duetctl reads it.  tests/sim tests the real nodes.
  *
  * As in the real core, a resync of a known peer sends only the dirty blocks.
  * So a move that has sent wrong data leaves two different copies.
  */
 #include "duetctl/host/metadata.h"
-#include "world.h"
+#include "pair.h"
 
 #define nodes_foreach(one, host)                             \
   for (struct node **one##_slot = (host)->nodes, *one;       \
@@ -96,10 +96,21 @@ node_find_server (uint64_t key)
 {
   host_foreach (host)
     nodes_foreach (node, host)
-      if (node->key == key && node_serves (node) &&
+      if (node->volume->key == key && node_serves (node) &&
           gen_id_equal (gen_current (&node->record), node->volume->gen))
         return node;
   return NULL;
+}
+
+/* In a pair, a node belongs to the volume that its metadata names. */
+static void
+identify (struct node *node)
+{
+  if (!world.is_pair)
+    return;
+  node->volume = rules_volume (node->record.volume);
+  node->etcd_key = NULL;
+  pair_rules_note_name (node->volume, node->name);
 }
 
 bool
@@ -122,7 +133,7 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
                            .ca = conf_value (conf, "etcd-ca") },
     NULL, 0);
 
-  if (etcd == NULL && peer != NULL)
+  if (etcd == NULL && peer != NULL && conf_value (conf, "etcd") != NULL)
     return false;
   while (slot < NODES_MAX - 1 && host->nodes[slot] != NULL)
     slot++;
@@ -135,8 +146,8 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
   node->peer_address = strdup (peer != NULL ? peer->address : "");
   node->link_keys = strdup (disk_text (host->disk, LINK_KEY_FILE));
   node->etcd = etcd;
-  node->volume = rules_volume (conf->key);
-  node->key = conf->key;
+  node->key = world.is_pair ? conf->link_port : conf->key;
+  node->volume = rules_volume (world.is_pair ? 0 : conf->key);
   node->serial = conf->serial;
   node->pid = pid;
   node->has_existed = metadata_has_existed (name, conf);
@@ -150,6 +161,7 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
     create_files (node);
   else
     load (node);
+  identify (node);
   /* A volume that is created with --keep continues an earlier generation. */
   if (node->volume->hosts[0] == NULL &&
       gen_current (&node->record).epoch > node->volume->gen.epoch)
@@ -247,9 +259,24 @@ enum key_state {
   KEY_AHEAD
 };
 
+static struct node *find_peer (const struct node *node);
+
+/* With arbiter=client, the proxy knows the newest generation.  It can select
+ * only a node that has seen its peer since its start.
+ */
+static enum key_state
+ask_proxy (const struct node *node)
+{
+  if (!gen_id_equal (node->volume->gen, gen_current (&node->record)))
+    return KEY_AHEAD;
+  return node->was_in_sync || find_peer (node) != NULL ? KEY_MINE : KEY_ABSENT;
+}
+
 static enum key_state
 classify_key (struct node *node)
 {
+  if (node->etcd == NULL)
+    return ask_proxy (node);
   if (node->etcd_key == NULL)
     node->etcd_key = etcd_model_key (node->etcd->instance, node->record.volume);
   const struct model_key *key = node->etcd_key;
@@ -292,7 +319,7 @@ publish_generation (struct node *node)
   enum key_state state = classify_key (node);
 
   if ((state == KEY_OLDER || (state == KEY_ABSENT && node->record.both)) &&
-      etcd_model_takes_writes (node->etcd))
+      node->etcd != NULL && etcd_model_takes_writes (node->etcd))
     etcd_model_publish (node->etcd->instance, &node->record);
 }
 
@@ -338,6 +365,7 @@ begin_generation (struct node *primary, struct node *second, enum gen_kind kind)
     second->record.node = node;
     second->record.peer = record->node;
     second->state = NODE_IN_SYNC;
+    identify (second);
     primary->dirty_blocks = second->dirty_blocks = 0;
     primary->count.peer = second->count.own;
     second->count.peer = primary->count.own;
@@ -345,7 +373,8 @@ begin_generation (struct node *primary, struct node *second, enum gen_kind kind)
     save (second);
   }
   save (primary);
-  if (primary->peer_host != NULL && etcd_model_takes_writes (primary->etcd))
+  if (primary->peer_host != NULL && primary->etcd != NULL &&
+      etcd_model_takes_writes (primary->etcd))
     etcd_model_publish (primary->etcd->instance, record);
 }
 
@@ -360,6 +389,14 @@ continue_alone (struct node *node)
     node->record.doubt.unwritten = !node->has_met_peer;
     begin_generation (node, NULL, GEN_SOLO);
   }
+}
+
+void
+node_meet_client (struct node *node)
+{
+  if (node->state == NODE_IN_SYNC && node->record.history_count == 1 &&
+      may_replace_key (node))
+    begin_generation (node, node->peer, GEN_SWITCH);
 }
 
 bool
@@ -569,6 +606,7 @@ begin_resync (struct node *source, struct node *target)
   target->acts_ms = world.now_ms + pick (pick (4) == 0 ? 30 * SECOND : SECOND);
   target->record.data = DATA_SYNCING;
   target->record.volume = source->record.volume;
+  identify (target);
   target->record.has_data = false;
   target->record.doubt = (struct gen_doubt){ .unwritten = 0 };
   save (target);
@@ -669,7 +707,11 @@ begin_volume (struct node *node, struct node *peer)
     return;
   require (node->volume->gen.epoch == 0 || node->volume->is_restored,
            "data: %s begins again as an empty volume", node->name);
+  require (node->volume->creator == NULL ||
+             !is_word (node->volume->creator->verb, "undelete"),
+           "data: %s is undeleted as an empty volume", node->name);
   node->record.volume = new_id ();
+  identify (node);
   begin_generation (node, node->record.has_data ? NULL : peer, GEN_CREATE);
 }
 

@@ -117,11 +117,13 @@ pools_end_faults (struct host *host)
       host->pools[pool].fault_ends_ms = 0;
 }
 
-/* Only the named pool is a mount point. */
+/* The default pool is no mount point. */
 WRAP (int, statx, int folder UNUSED, const char *path, int flags UNUSED,
       unsigned mask UNUSED, struct statx *status)
 {
   *status = (struct statx){ .stx_attributes = STATX_ATTR_MOUNT_ROOT };
+  if (is_word (path, SPARE_MOUNT))
+    return 0;
   return is_word (path, NAMED_MOUNT) &&
       !(pools_is_broken (running->host, 1) &&
         running->host->pools[1].fault == DISK_UNMOUNTED)

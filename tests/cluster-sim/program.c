@@ -136,7 +136,8 @@ WRAP (char *, run_capture, const char *const *words, const char *input,
   if (is_word (words[0], "systemctl"))
     return strdup ("loaded\n");
   if (is_word (words[1], "-G"))
-    return format_text ("hostname %s\nport 22\n", *ssh_skip_options (words));
+    return format_text ("hostname %s\nport 22\n",
+                        ssh_skip_user (*ssh_skip_options (words)));
   return run_capture_end (run_capture_start (words, input, is_quiet, limit_ms));
 }
 

@@ -267,11 +267,28 @@ remove_member (const char *id)
   disk_remove_all (running->host->disk, folder_of (id));
 }
 
+/* A witness is an instance with one member. */
+static bool
+install_witness (const char *id)
+{
+  const char *address = running->host->address;
+  unsigned port = find_free_port (ETCD_FIRST_PORT);
+  CLEANUP_FREE char *members = format_text ("witness=https://%s:%u", address,
+                                            port + 1);
+
+  if (!start_member (id, strchr (members, '=') + 1, members))
+    return false;
+  printf ("etcd=https://%s:%u\nthe key of the clients\n", address, port);
+  return true;
+}
+
 bool
 quorum_run_script (char **words)
 {
   const char *action = words[0], *id = words[1];
 
+  if (is_word (action, "install"))
+    return install_witness (id);
   if (is_word (action, "join") || is_word (action, "add"))
     return start_member (id, words[4], words[5]);
   if (is_word (action, "remove") || is_word (action, "clear"))
@@ -283,6 +300,8 @@ quorum_run_script (char **words)
                               : ETCD_FIRST_PORT));
   else if (is_word (action, "certify"))
     printf ("credentials\nthe key of the clients\n");
+  else if (is_word (action, "start"))
+    printf ("%s", files_exists (file_of (id)) ? "running\n" : "");
   else if (is_word (action, "extend"))
     printf ("%s", files_exists (file_of (id)) ? "credentials\n" : "");
   else

@@ -3,7 +3,7 @@
  * recovery.c: the faults end, and the administrator does what duet advises.
  * The administrator knows which hosts are lost, and nothing else.
  */
-#include "admin.h"
+#include "pair.h"
 
 enum {
   POLL_MS = 2 * SECOND,
@@ -276,19 +276,31 @@ move_leftover (const char *place)
     recovery_delete_by_hand (host, file);
 }
 
-/* Follows the problems that "duetctl list" shows on HOST. */
+/* In a cluster, these are the problems that "duetctl list" shows. */
+static json_t *
+list_problems (struct host *host)
+{
+  if (world.is_pair)
+    return pair_advice_list_problems (host);
+  json_auto_t *view = world_load_view (host);
+
+  return json_incref (json_object_get (view, "problems"));
+}
+
 static void
 follow_problems (struct host *host)
 {
-  json_auto_t *view = world_load_view (host);
+  json_auto_t *problems = list_problems (host);
   json_auto_t *advice = json_array ();
 
-  list_foreach (problem, json_object_get (view, "problems")) {
+  list_foreach (problem, problems) {
     trace ("PROBLEM on %s: %s: %s", host->name, text_at (problem, "subject"),
            text_at (problem, "text"));
     /* rooms_await_end checks that these end without a command. */
     if (text_is (problem, "kind", PROBLEM_ROOM))
       continue;
+    if (world.is_pair && !has_key (problem, "advice"))
+      pair_advice_follow (host, text_at (problem, "text"));
     list_foreach (step, json_object_get (problem, "advice")) {
       act_by_hand (problem, step);
       if (starts_with (text_at (step, "command"), "duetctl pool "))
@@ -309,7 +321,7 @@ recover_keys (struct host *host)
     struct node *node = host->nodes[i];
 
     if (node != NULL && node_needs_recovery (node) &&
-        health_has_current_copy (node->volume))
+        (world.is_pair || health_has_current_copy (node->volume)))
       command_await (command (host, "witness recover %s --yes", node->name));
   }
 }
@@ -359,7 +371,8 @@ recovery_follow_advice (void)
   struct host *host = any_running_host ();
 
   for (int round = 0;; round++) {
-    CLEANUP_FREE char *problem = recovery_wait (health_find_problem, ROUND_MS);
+    CLEANUP_FREE char *problem = recovery_wait (
+      world.is_pair ? pair_health_find_problem : health_find_problem, ROUND_MS);
 
     if (problem == NULL)
       return;
@@ -372,5 +385,7 @@ recovery_follow_advice (void)
     restart_failed_nodes (host);
     recover_keys (host);
     follow_problems (host);
+    if (world.is_pair)
+      pair_advice_repeat (host);
   }
 }

@@ -2,6 +2,7 @@
 /*
  * rules.c: the rules that hold at any time.  README.md lists them.
  */
+#include "pair.h"
 #include "queue.h"
 #include "rooms.h"
 
@@ -118,6 +119,9 @@ check_content (const struct model_volume *volume, unsigned block,
 static void
 check_volume_content (struct model_volume *volume, const char *path)
 {
+  /* pair-health.c checks the writes if such a volume exists in the end. */
+  if (world.is_pair && pair_rules_may_erase (volume))
+    return;
   /* The administrator has given this data up. */
   if (!volume->is_recorded && world.purged_name != NULL &&
       is_word (volume->name, world.purged_name))
@@ -425,6 +429,8 @@ rules_check_record (struct job *job, struct model_etcd *etcd, json_t *record,
   json_decref (world.record);
   world.record = json_incref (after);
   world.etcd = etcd;
+  if (world.is_pair)
+    return;
   if (!is_first) {
     check_transaction (job, before, after);
     check_maintenance (before, after);
@@ -526,6 +532,8 @@ rules_check_status (const struct job *job, int status)
            "status: %s %s fails without a message", job->verb, job->name);
   if (job->changes_hosts)
     check_host_status (job, status);
+  else if (world.is_pair)
+    pair_rules_note_exit (job, status);
   else if (is_word (job->verb, "create") || is_word (job->verb, "delete") ||
            is_word (job->verb, "rename") || is_word (job->verb, "move"))
     check_volume_status (job, status);

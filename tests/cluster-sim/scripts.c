@@ -64,6 +64,15 @@ describe_pair (void)
 }
 
 static void
+describe_logins (void)
+{
+  disk_foreach (file, running->host->disk)
+    if (starts_with (file->path, LOGINS))
+      printf ("login %s root@%s\n", basename (file->path),
+              basename (file->path));
+}
+
+static void
 describe_machine (bool lists_copies, bool is_brief)
 {
   const struct host *host = running->host;
@@ -73,11 +82,9 @@ describe_machine (bool lists_copies, bool is_brief)
           host->name, host->name, host->booted_ms, host->address, host->name,
           checksum (HOSTS_FILE));
   print_lines ("id", HOST_ID, "");
+  describe_logins ();
   disk_foreach (file, host->disk)
-    if (starts_with (file->path, LOGINS))
-      printf ("login %s root@%s\n", basename (file->path),
-              basename (file->path));
-    else if (starts_with (file->path, MEMBER_FOLDERS) && file->inode->is_folder)
+    if (starts_with (file->path, MEMBER_FOLDERS) && file->inode->is_folder)
       printf ("instance %s\n", basename (file->path));
   if (disk_find (host->disk, PAIR_FILE) != NULL)
     describe_pair ();
@@ -148,6 +155,8 @@ run_machine (char **words, char *input)
     return check_ports (words[2]);
   if (is_word (words[0], "describe"))
     describe_machine (words[1] != NULL, words[1] != NULL && words[2] != NULL);
+  else if (is_word (words[0], "describe_logins"))
+    describe_logins ();
   else if (is_word (words[0], "revoke"))
     revoke_logins (input);
   else if (is_word (words[0], "stop"))
@@ -155,7 +164,8 @@ run_machine (char **words, char *input)
   else if (is_word (words[0], "leave_cluster"))
     leave_cluster ();
   else
-    require (is_word (words[0], "listen") || is_word (words[0], "kill"),
+    require (is_word (words[0], "drop_witnesses") ||
+               is_word (words[0], "listen") || is_word (words[0], "kill"),
              "machine.sh %s is not modelled", words[0]);
   return true;
 }
@@ -222,6 +232,10 @@ run_script (char *script, char **words)
     printf ("0\n");
   else if (strstr (script, "echo $HOSTNAME $(cat " HOST_ID) != NULL)
     printf ("%s %s\n", running->host->name, own_text (HOST_ID));
+  else if (ends_with (script, "echo \"$1\""))
+    printf ("%s\n", words[0]);
+  else if (ends_with (script, "echo exists"))
+    printf ("%s", files_exists (words[0]) ? "exists\n" : "");
   else if (ends_with (script, "echo locked"))
     printf ("%s", is_locked (words[0]) ? "locked\n" : "");
   else

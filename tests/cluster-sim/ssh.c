@@ -60,6 +60,14 @@ ssh_skip_options (const char *const *words)
   return words;
 }
 
+const char *
+ssh_skip_user (const char *destination)
+{
+  const char *at = strchr (destination, '@');
+
+  return at != NULL ? at + 1 : destination;
+}
+
 static bool
 may_log_in (const struct host *from, const struct host *to)
 {
@@ -76,9 +84,7 @@ ssh_start (const char *const *words, const char *input)
   /* A test of a login runs ssh on another host. */
   while (is_word (words[0], "ssh")) {
     words = ssh_skip_options (words);
-    const char *user_end = strchr (*words, '@');
-    struct host *next = world_find_host (user_end != NULL ? user_end + 1
-                                                          : *words);
+    struct host *next = world_find_host (ssh_skip_user (*words));
 
     if (fault == FAULT_FAILS || !may_log_in (host, next)) {
       trace ("ssh to %s fails", *words);

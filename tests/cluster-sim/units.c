@@ -112,7 +112,7 @@ run_finisher (struct process *process)
 {
   for (;; process_sleep (20 * SECOND)) {
     AUTO (strings, tasks) = files_glob (
-      "/etc/duet/*.{deleting,renaming,applying,installing}");
+      "/etc/duet/*.{creating,deleting,renaming,applying,installing,pooling}");
 
     if (tasks.count == 0 ||
         process_join (process_start (process->host, program_duetctl,

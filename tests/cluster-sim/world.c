@@ -83,6 +83,7 @@ world_add_host (void)
   disk_create (host->disk, "/etc/duet")->is_folder = true;
   disk_create (host->disk, DATA_FOLDER)->is_folder = true;
   disk_create (host->disk, NAMED_MOUNT)->is_folder = true;
+  disk_create (host->disk, SPARE_MOUNT)->is_folder = true;
   disk_create (host->disk, "/run")->is_folder = true;
   disk_store (host->disk, MONITOR_TIMER_LINK, "", 0);
   return host;
@@ -117,6 +118,25 @@ world_find_host (const char *name)
         is_word (host->address, name))
       return host;
   return NULL;
+}
+
+bool
+world_is_cluster (void)
+{
+  if (!world.is_pair || world.record == NULL)
+    return world.record != NULL;
+  host_foreach (host)
+    if (strstr (disk_text (host->disk, PAIR_FILE), CLUSTER_PREFIX) != NULL)
+      return true;
+  return false;
+}
+
+bool
+is_recorded_host (const struct host *host)
+{
+  return world_is_cluster ()
+    ? has_key (json_object_get (world.record, "hosts"), host->id)
+    : host < world.hosts + CONF_NODES;
 }
 
 const char *

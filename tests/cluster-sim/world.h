@@ -30,6 +30,7 @@
 #define MEMBER_FOLDERS "/var/lib/duet-witness/"
 #define NAMED_POOL     "slow"
 #define NAMED_MOUNT    "/srv/slow"
+#define SPARE_MOUNT    "/srv/fast" /* for "pool add"; it gets no volume */
 #define TIMER_UNIT     "duet-cluster.timer"
 /* A host accepts the ssh key of each host that has a file here. */
 #define LOGINS         "/root/logins/"
@@ -212,6 +213,7 @@ extern struct model_world {
   uint64_t seed, pool_seed, random, now_ms;
   char variant[128]; /* of the seed, for the message of a failure */
   bool is_traced;
+  bool is_pair; /* it has begun as one; see pair.h */
   struct host hosts[ALL_HOSTS];
   int host_count;
   unsigned fault_odds; /* one in so many calls has a fault; 0: none */
@@ -222,8 +224,8 @@ extern struct model_world {
   /* The newest record, and the instance that has it. */
   json_t *record;
   struct model_etcd *etcd;
-  /* A process that changes something wakes this address before each step. */
   const char *purged_name; /* of the last "duetctl purge", or NULL */
+  /* A process that changes something wakes this address before each step. */
   bool is_stepping;
 } world;
 
@@ -232,8 +234,6 @@ extern struct model_world {
 #define host_foreach(one)                                                    \
   for (struct host *one = world.hosts; one < world.hosts + world.host_count; \
        one++)
-#define is_recorded_host(host) \
-  has_key (json_object_get (world.record, "hosts"), (host)->id)
 #define has_trouble(host, kind) ((host)->trouble_ends_ms[kind] > world.now_ms)
 
 void trace (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
@@ -257,6 +257,10 @@ struct model_volume;
 unsigned world_write (struct model_volume *volume);
 /* Lets the nodes, the guests and the timers act. */
 void world_tick (void);
+/* An addition to a pair may be cancelled after it has stored a record. */
+bool world_is_cluster (void);
+/* Without a cluster, these are the hosts of the pair. */
+bool is_recorded_host (const struct host *host);
 /* NAME may also be an id or an address.  Returns NULL if no host has it. */
 struct host *world_find_host (const char *name);
 /* Returns the view of the cluster that HOST has last saved, or NULL. */
@@ -384,6 +388,7 @@ bool scripts_store (const char *path, const char *text);
 struct process *ssh_start (const char *const *words, const char *input);
 /* Returns the destination in a command line of ssh, and the words after it. */
 const char *const *ssh_skip_options (const char *const *words);
+const char *ssh_skip_user (const char *destination);
 
 /* ------------------------------------------------------------ descriptors.c */
 
@@ -431,10 +436,10 @@ enum model_state {
 struct node {
   struct host *host, *peer_host; /* no peer host: the volume has one copy */
   char name[CONF_VOLUME], file[PATH_MAX];
-  uint64_t key, serial;
+  uint64_t key, serial; /* in a pair, the key is the port of the link */
   pid_t pid;
   char *peer_address, *link_keys;
-  struct etcd *etcd;
+  struct etcd *etcd;          /* NULL: arbiter=client */
   struct model_key *etcd_key; /* NULL: not looked up yet */
   struct model_volume *volume;
   struct inode *data, *meta, *index;
@@ -472,6 +477,8 @@ bool node_use_disk (struct node *node);
 /* The same for NODE and its peer. */
 bool node_use_disks (struct node *node);
 bool node_read_record (const struct inode *meta, struct gen_record *record);
+/* A client connects for the first time. */
+void node_meet_client (struct node *node);
 /* These functions return false if the node refuses. */
 bool node_promote (struct node *node);
 bool node_pause (struct node *node);
@@ -506,7 +513,7 @@ bool systemctl_is_enabled (const struct host *host, const char *unit);
 
 /* What the users know of a volume. */
 struct model_volume {
-  uint64_t key;
+  uint64_t key; /* in a pair, its id; 0 stands for all blank copies */
   char name[CONF_VOLUME];
   uint64_t writes[BLOCKS];             /* the newest ones; 0: nothing to keep */
   uint64_t snapshots[MODEL_SNAPSHOTS]; /* ids; 0: unused */
