@@ -74,5 +74,7 @@ pair_advice_repeat (struct host *host)
   if (process == NULL || process->host != host || !host->is_on)
     return;
   unfinished = NULL;
+  if (strstr (process->job->output.bytes, "with --wait or --stop") != NULL)
+    command_await (command (host, "host maintenance --stop"));
   command_await (command_start (host, process->job->line));
 }
