@@ -7,7 +7,7 @@ set -euo pipefail
 umask 022
 debian=$1 root=$2 here=$(dirname "$0")
 perl=$root/usr/share/perl5 qemu=$PVE_SRC/qemu-server/src
-ha=$PVE_SRC/pve-ha-manager
+ha=$PVE_SRC/pve-ha-manager manager=$PVE_SRC/pve-manager
 
 mkdir -p "$perl" "$root"/{etc/tmpfiles.d,var/log/pve/tasks,var/lib/vz}
 for part in common guest-common cluster storage container; do
@@ -19,21 +19,29 @@ for folder in "$here"/../{PVE,containers/{PVE,Proxmox},high-availability/PVE} \
   cp -r "$folder" "$perl"
 done
 echo 'require StandIn::Locks;' >> "$perl/PVE/IPCC.pm"
-echo 'require StandIn::Monitor;' >> "$perl/PVE/QMPClient.pm"
+(cd "$manager" && cp --parents PVE/{,API2/,CLI/}[Vv][Zz][Dd]ump.pm \
+  PVE/API2Tools.pm "$perl")
+printf 'require StandIn::%s;\n' Monitor Backup >> "$perl/PVE/QMPClient.pm"
 # These modules are loaded, but a guest without a network does not use them.
 for name in API2/Firewall/VM Network/SDN/{Vnets,Zones} RS/NVML; do
   echo "package PVE::${name//\//::}; use base 'PVE::RESTHandler'; 1;" |
     install -D -m 644 /dev/stdin "$perl/PVE/$name.pm"
 done
 
-install -D -t "$root/usr/sbin" "$qemu/bin/qm" \
+install -D -t "$root/usr/sbin" "$qemu"/bin/{qm,qmrestore} \
   "$PVE_SRC/pve-storage/src/bin/pvesm" "$ha"/src/{ha-manager,pve-ha-{crm,lrm}} \
   "$here"/bin/{qmeventd,watchdog-mux}
-install -D -t "$root/usr/bin" "$here"/bin/{kvm,qemu-img,pvesh,pvestatd}
+install -D -t "$root/usr/bin" "$here"/bin/{kvm,qemu-img,pvesh,pvestatd,vma} \
+  "$manager/bin/vzdump"
+# vzdump requires these programs, but the test's backups do not use them.
+for name in sendmail rsync cstream lv{create,s,remove} \
+            lxc-{start,stop,freeze,unfreeze}; do
+  ln -s /bin/false "$root/usr/sbin/$name"
+done
 install -D -t "$root/usr/lib" "$debian/usr/bin/qemu-img"
 install -D -m 644 -t "$root/usr/lib/systemd/system" "$ha"/debian/*.service \
   "$qemu/qmeventd/qmeventd.service" \
-  "$PVE_SRC"/pve-manager/services/pve{{statd,-guests}.service,-storage.target}
+  "$manager"/services/pve{{statd,-guests}.service,-storage.target}
 install -D -m 644 -t "$root/usr/share/qemu-server" "$qemu"/usr/*.{cfg,jpg}
 # As in Proxmox VE, a trigger of dpkg makes the services load a new plugin.
 control=$root/opt/pve-triggers/DEBIAN

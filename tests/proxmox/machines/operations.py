@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The commands of qm, while all hosts work."""
+import copy
 import json
+import re
 import socket
 from typing import Any
 
 from datacenter import Datacenter, wait_until
-from guest import Guest, create, verify
+from guest import Content, Guest, create, verify
 
 
 def monitor(guest: Guest, command: str, **arguments: Any) -> Any:
@@ -187,27 +189,40 @@ def borrowed_disk(center: Datacenter) -> None:
     alpha.task("qm destroy 161 --destroy-unreferenced-disks")
 
 
+def dump(guest: Guest, options: str) -> str:
+    """Returns the archive.  The guest writes while the job runs."""
+    output = guest.node().task("vzdump %d --dumpdir /var/tmp --bwlimit 2048 %s"
+                               % (guest.vmid, options))
+    return str(re.findall(r"creating vzdump archive '(.*)'", output)[0])
+
+
+def restore(guest: Guest, archive: str, content: Content) -> None:
+    guest.node().task("qmrestore %s %d --force" % (archive, guest.vmid))
+    guest.expect(content)
+    guest.start()
+
+
 def backup(center: Datacenter) -> None:
-    """QEMU's backup job copies a running guest, and qm imports the result"""
+    """vzdump and qmrestore: a running guest, with fleecing, a stopped guest"""
     guest = started(center, 130)
-    path = "/root/backup.img"
-    guest.node().output("truncate -s 8M " + path)
-    monitor(guest, "blockdev-add", driver="file", filename=path,
-            **{"node-name": "archive"})
-    with guest.copied() as content:
-        monitor(guest, "blockdev-backup", device="drive-virtio0", sync="full",
-                target="archive", speed=1,
-                **{"job-id": "backup", "auto-dismiss": False})
-    monitor(guest, "block-job-set-speed", device="backup", speed=0)
-    wait_until("the backup ends",
-               lambda: monitor(guest, "query-jobs")[0]["status"] == "concluded")
-    assert "error" not in monitor(guest, "query-jobs")[0]
-    node = guest.node()
+    guest.stop()
+    guest.qm("set", "--virtio1 duet:0.0078125,cache=directsync,iothread=1")
+    guest.use_second_disk()
+    guest.start()
+    for options in "", "--fleecing enabled=1,storage=duet":
+        boots = guest.boots
+        with guest.copied() as content:
+            archive = dump(guest, "--mode snapshot " + options)
+        assert guest.boots == boots, "the backup has restarted the guest"
+        guest.stop()
+        restore(guest, archive, content)
+    guest.stop()
+    content = copy.deepcopy(guest.content)
+    archive = dump(guest, "--mode stop")
+    guest.start()
+    guest.stop()
+    restore(guest, archive, content)
     guest.destroy()
-    restored = create(center, node, 130, image=path)
-    restored.expect(content)
-    restored.start()
-    restored.destroy()
 
 
 def has_boot_order(guest: Guest) -> bool:

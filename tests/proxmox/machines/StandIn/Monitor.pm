@@ -9,7 +9,6 @@ use v5.36;
 my %replacement = (
     'savevm-start' => 'stop',
     'savevm-end' => 'cont',
-    'query-backup' => 'query-status',
     'query-savevm' => 'query-status',
 );
 my $send = \&PVE::QMPClient::cmd;
