@@ -588,7 +588,10 @@ etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
   if (status != EXIT_OK &&
       (!keeps_etcd || !apply->has_stored_files || apply->peer_is_lost))
     return status;
-  if (!cluster_open (&cluster) ||
+  /* The end of the move tells other commands that each host has adopted the
+   * volumes of the pair.
+   */
+  if (!cluster_open (&cluster) || (is_pair && !calls_sync_all (&cluster, "")) ||
       !cluster_update (&cluster, status == EXIT_OK ? end_change : set_hosts,
                        apply))
     return EXIT_REFUSED;

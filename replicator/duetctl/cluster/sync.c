@@ -440,6 +440,22 @@ describe (const struct own *own, const struct volume_conf *conf)
   };
 }
 
+/* A volume of the pair that has grown gets its placement= here.  Its disk may
+ * have died meanwhile, and then only the name is left.
+ */
+static bool
+is_from_pair (const struct own *own, const struct volume_conf *conf)
+{
+  const char *me = own->cluster->me;
+  char id[ID_TEXT];
+
+  if (conf == NULL || conf->key != 0 || conf->pair == NULL)
+    return false;
+  return existing_volume_id (NULL, own->file, id)
+    ? strcmp (own->entry->id, id) == 0
+    : entry_has_host (own->entry, me) && entry_since (own->entry, me) == 0;
+}
+
 /* May read the record again, so KEY must not point into it. */
 static bool
 follow_volume (struct cluster *cluster, const char *key)
@@ -449,9 +465,7 @@ follow_volume (struct cluster *cluster, const char *key)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_FREE char *file = view_own_file (cluster, entry, name);
   struct own own = { cluster, key, name, file, entry, { .serial = 0 } };
-  /* A volume of the pair that has grown gets its line here. */
-  bool is_adopted = conf != NULL && conf->key == 0 && conf->pair != NULL &&
-    has_own_files (&own);
+  bool is_adopted = is_from_pair (&own, conf);
   unsigned steps;
 
   if (is_volume (name) && !is_adopted &&
