@@ -462,7 +462,11 @@ START_TEST (a_report_from_before_the_end_of_a_restart_raises_nothing)
   expect ("stopped vm1;");
   world.hosts[BETA].report_age_s = 25;
   expect ("");
+  findings_note (&volumes[0].findings, FINDING_NODE_STOPPED, "vm1");
+  expect ("");
+  findings_free (&volumes[0].findings);
   findings_note (&volumes[0].findings, FINDING_NODE_SILENT, "beta");
+  volumes[0].has_silent_node = true;
   expect ("node down vm1;");
 }
 END_TEST

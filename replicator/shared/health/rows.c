@@ -149,6 +149,7 @@ check_nodes (struct volume_row *row, const struct volume_conf *conf,
     lists_set_text (&row->facts.served_by, NULL);
   if (count == 0 || !row->is_elsewhere)
     return;
+  row->has_silent_node = true;
   if (count == 1)
     findings_note (&findings, FINDING_NODE_SILENT, silent[0]);
   else

@@ -27,9 +27,10 @@ struct volume_row {
   /* For a volume without a copy here, most come from another host's report. */
   struct copy_facts facts;
   struct row_placement placement;
-  bool is_elsewhere; /* this host of a cluster has no copy */
-  bool is_disabled;  /* the administrator has stopped the node here */
-  bool is_reported;  /* some of its facts are from another host */
+  bool is_elsewhere;    /* this host of a cluster has no copy */
+  bool is_disabled;     /* the administrator has stopped the node here */
+  bool is_reported;     /* some of its facts are from another host */
+  bool has_silent_node; /* without a copy here: its port is closed just now */
   uint64_t report_age_s;
   /* Of the node here.  The list of another host has only the parts in the
    * table, and "state".

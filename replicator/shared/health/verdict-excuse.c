@@ -130,8 +130,11 @@ excuse_lack (const struct world *world, const struct world_volume *volume,
     return world_job_name (JOB_MOVE);
   if (advances (world, JOB_CREATE, volume->name))
     return world_job_name (JOB_CREATE);
+  bool is_reported = problem->source == SOURCE_REPORT ||
+    (volume->is_elsewhere && !volume->has_silent_node);
+
   return lacks_only_restarted_copy (world, volume) ||
-      (problem->source == SOURCE_REPORT && has_outdated_copy (world, volume))
+      (is_reported && has_outdated_copy (world, volume))
     ? world_job_name (JOB_RESTART)
     : NULL;
 }

@@ -77,7 +77,8 @@ struct world_volume {
   struct findings findings;
   const char *why_ill; /* NULL, or why it lacks a healthy node or a copy */
   bool is_healthy;
-  bool is_elsewhere; /* this host of a cluster has no copy */
+  bool is_elsewhere;    /* this host of a cluster has no copy */
+  bool has_silent_node; /* the findings are then from a test of the ports */
   /* These are about the node here. */
   bool is_checked; /* it has answered, or this host needs none */
   bool is_down, is_connected, is_in_sync, has_failed;
