@@ -525,6 +525,22 @@ create_from_scratch (struct creation *creation)
 
 /* ------------------------------------------------ an interrupted command */
 
+/* Has the other node the task file (task.h) of a creation with this name? */
+static bool
+peer_has_begun (const struct creation *creation)
+{
+  const struct remote_target peer = { .via = creation->request->peer_via,
+                                      .node = peer_of (creation),
+                                      .is_quiet = true };
+  CLEANUP_FREE char *answer = remote_script (
+    &peer, "[ ! -e \"$1\" ] || echo exists",
+    WORDS (
+      files_text ("%s/%s.creating", conf_folder (), creation->request->name)),
+    LIMIT_SSH_LOGIN_MS);
+
+  return answer != NULL && answer[0] != '\0';
+}
+
 /* Completes the command on the other node, after either node lost power. */
 static int
 finish_on_peer (struct creation *creation)
@@ -546,6 +562,12 @@ finish_on_peer (struct creation *creation)
       return EXIT_OK;
     run_sleep_ms (POLL_MS);
   }
+  if (status == EXIT_REFUSED && peer_has_begun (creation))
+    complain (
+      "%s: each host may have created its own volume of this name while "
+      "the other was away.  Then save the data of one, and run on its "
+      "host: duetctl delete %s --data --peer-via=none",
+      name, name);
   return status == EXIT_TAKEN ? EXIT_REFUSED : status;
 }
 
@@ -573,22 +595,6 @@ resume_creation (struct creation *creation, const struct volume_conf *conf)
   if (status == EXIT_OK)
     task_end (name, TASK_CREATE);
   return status;
-}
-
-/* Has the other node the task file (task.h) of a creation with this name? */
-static bool
-peer_has_begun (const struct creation *creation)
-{
-  const struct remote_target peer = { .via = creation->request->peer_via,
-                                      .node = peer_of (creation),
-                                      .is_quiet = true };
-  CLEANUP_FREE char *answer = remote_script (
-    &peer, "[ ! -e \"$1\" ] || echo exists",
-    WORDS (
-      files_text ("%s/%s.creating", conf_folder (), creation->request->name)),
-    LIMIT_SSH_LOGIN_MS);
-
-  return answer != NULL && answer[0] != '\0';
 }
 
 /* Runs "duetctl finish" on the other node, because the same create may have

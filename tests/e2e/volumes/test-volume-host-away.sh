@@ -115,3 +115,20 @@ for name in new again; do
   cmp "$(root_of alpha)/var/lib/duet/$name.img" \
     "$(root_of beta)/var/lib/duet/$name.img"
 done
+
+echo 'Each host creates the same name while the other is off'
+cut_power beta
+create twin 16M
+use twin 'write -P 9 0 1M'
+cut_power alpha
+give_power beta
+duetctl_at beta create twin 16M --peer-via=ssh || fail "$(cat "$dir/says")"
+give_power alpha
+way_out='delete twin --data --peer-via=none'
+refused_at 1 "$way_out" alpha finish twin
+use twin 'read -P 9 0 1M'
+# shellcheck disable=SC2086 # several words
+duetctl_at beta $way_out --yes || fail "$(cat "$dir/says")"
+duetctl_at alpha finish twin || fail "$(cat "$dir/says")"
+duetctl_at beta wait insync twin --timeout=60 || fail "$(cat "$dir/says")"
+use twin 'read -P 9 0 1M'
