@@ -385,7 +385,9 @@ proxy_unstored_problem (const struct proxy *proxy,
   if (state->backlog.error == ENOSPC)
     snprintf (
       text, EXPORTNAME_WHY_MAX,
-      "the proxy has answered writes for which the nodes have no space, so new writes and flushes fail: free space in the volume's pool, and do not reboot this host until then");
+      "the proxy has answered writes for which the nodes have no space, so new "
+      "writes and flushes fail: free space in the volume's pool, and do not "
+      "reboot this host until then");
   else if (state->backlog.error != 0)
     snprintf (text, EXPORTNAME_WHY_MAX,
               "the proxy has answered writes that the nodes cannot store (%s), "

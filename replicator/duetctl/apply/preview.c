@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * preview.c: shows what "duetctl apply" will change, and refuses changes that are
- * not safe.  It changes nothing.
+ * preview.c: shows what "duetctl apply" will change, and refuses changes that
+ * are not safe.  It changes nothing.
  */
 #include "apply.h"
 #include "conf/inherit.h"

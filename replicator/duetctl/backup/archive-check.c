@@ -39,7 +39,8 @@ archive_check_target (const char *target, const struct volume_conf *conf)
         data.st_dev == folder.st_dev)
       return fail_with (
         false,
-        "no backup is made, because %s would take the space of the pool %s.  Mount another share or disk.",
+        "no backup is made, because %s would take the space of the pool %s.  "
+        "Mount another share or disk.",
         target, *pool);
   return true;
 }

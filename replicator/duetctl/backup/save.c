@@ -298,7 +298,8 @@ check_room (const struct backup *backup)
     return true;
   return fail_with (
     false,
-    "%s is full: the backup needs %s, %s must stay free, and %s are free.  Make space there, or keep fewer backups.",
+    "%s is full: the backup needs %s, %s must stay free, and %s are free.  "
+    "Make space there, or keep fewer backups.",
     folder, SIZE_OF (bytes), SIZE_OF (free_space_margin (space.total_bytes)),
     SIZE_OF (space.free_bytes));
 }

@@ -54,7 +54,8 @@ lock_here (struct change *change, struct change_lock *lock, bool is_shared)
                         "another command still changes the hosts.");
     if (polls == 1000 / POLL_MS)
       complain (
-        "waiting for another command, which changes the hosts: fuser %s shows it.",
+        "waiting for another command, which changes the hosts: fuser %s shows "
+        "it.",
         path);
     run_sleep_ms (POLL_MS);
   }

@@ -12,9 +12,11 @@ static const char *const texts[REFUSALS] = {
   [REFUSAL_AWAY] = "$H cannot be reached.  This command needs $A hosts.",
   [REFUSAL_RETIRED] = RECORD_RETIRED,
   [REFUSAL_FOREIGN] =
-    "$H is a host of another pair or cluster.  Check the name and the address.  If that is no longer needed, run there: duetctl teardown",
+    "$H is a host of another pair or cluster.  Check the name and the "
+    "address.  If that is no longer needed, run there: duetctl teardown",
   [REFUSAL_NOT_MEMBER] =
-    "$H is not the host that was set up under this name.  Check its address.  If it is the successor, run on the remaining host: duetctl setup NEW-HOST",
+    "$H is not the host that was set up under this name.  Check its address.  "
+    "If it is the successor, run on the remaining host: duetctl setup NEW-HOST",
   [REFUSAL_SAME_NAME] = "$H has the name of this host.  A pair needs two hosts "
                         "with different names.",
   [REFUSAL_CLONE] =

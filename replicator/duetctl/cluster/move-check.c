@@ -58,7 +58,8 @@ why_no_source (const struct move_state *state)
       ? "the volume has too many snapshots to track the changes with another"
       : NULL;
   if (!is_intact (tracking))
-    return "the snapshot that tracks the changes was lost, or was given up for lack of space";
+    return "the snapshot that tracks the changes was lost, or was given up for "
+           "lack of space";
   return NULL;
 }
 

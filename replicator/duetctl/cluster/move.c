@@ -426,7 +426,8 @@ check_keeper (const struct move *move)
   if (answer == GATE_LAST_SNAPSHOT)
     return fail_with (
       false,
-      "%s: the copy on %s lacks the snapshot %s.  Make space there, or delete that snapshot.",
+      "%s: the copy on %s lacks the snapshot %s.  Make space there, or delete "
+      "that snapshot.",
       move->name, move->keeper->name, missing);
   if (answer != GATE_OPEN)
     return fail_advising (false, ADVISE ({ ADVICE_VERIFY, move->name }),

@@ -295,7 +295,8 @@ show_dropped_copies (struct removal *removal, struct cluster *cluster)
 
     if (has_leaving_copy (removal, cluster, volume))
       printf (
-        "  continue %s with its current copy on %s.  It has ONE COPY until a host has space\n",
+        "  continue %s with its current copy on %s.  It has ONE COPY until a "
+        "host has space\n",
         cluster_entry (cluster, volume->key)->name,
         view_name (cluster, volume->source));
   }

@@ -305,7 +305,9 @@ refill (struct work *work)
   if (status == POOL_REFILL_NO_ROOM)
     return fail_with (
       EXIT_REFUSED,
-      "pool %s: the new disk is full, and the copies that are in sync stay.  Make space on it, and repeat the command.  To exchange it for a larger one, first run: duetctl pool replace %s --stop",
+      "pool %s: the new disk is full, and the copies that are in sync stay.  "
+      "Make space on it, and repeat the command.  To exchange it for a larger "
+      "one, first run: duetctl pool replace %s --stop",
       work->pool, work->pool);
   if (status != EXIT_OK)
     return fail_with (status,

@@ -235,7 +235,9 @@ create_snapshot (const char *path, char name[CONF_VOLUME])
     ask_to (path, snapshot_request ("delete", name));
   return fail_with (
     status != EXIT_OK ? status : EXIT_REFUSED,
-    "nothing was repaired, because no snapshot can keep the blocks that would be overwritten.  Check that the copies are in sync, and that both hosts have space.");
+    "nothing was repaired, because no snapshot can keep the blocks that would "
+    "be overwritten.  Check that the copies are in sync, and that both hosts "
+    "have space.");
 }
 
 static void

@@ -103,8 +103,8 @@ instance_delete_file (const char *id)
 
 /* -------------------------------------------------------------------- ssh */
 
-/* Runs instance.sh.  ARGUMENT may be NULL.  Returns the output, which the caller
- * frees, or NULL.
+/* Runs instance.sh.  ARGUMENT may be NULL.  Returns the output, which the
+ * caller frees, or NULL.
  */
 static char *
 run_script (const struct instance *instance, const char *action,

@@ -192,7 +192,8 @@ adopt_lock (struct mirror *mirror, bool wait)
     return fail_with (
       false,
       DATA_FOLDER
-      " at the mirror has no restore points.  Mount its disk.  If the disk is new, run duetctl mirror add %s again.",
+      " at the mirror has no restore points.  Mount its disk.  If the disk is "
+      "new, run duetctl mirror add %s again.",
       mirror->name);
   adopt_copies (mirror, wait);
   AUTO (mirror_report, report) = mirror_read_report (mirror);

@@ -91,26 +91,36 @@ catalog_warning (const struct mirror *mirror, const struct entry *entry)
   if (expires_s != 0 && catalog_newest (entry) != 0 &&
       life_allows (entry, LIFE_EXPIRE))
     return format_text (
-      "its last restore points expire within %d h.  To keep them, run at the mirror: duetctl mirror hold %s --volumes=%s",
+      "its last restore points expire within %d h.  To keep them, run at the "
+      "mirror: duetctl mirror hold %s --volumes=%s",
       (int) ((expires_s - least (run_s, expires_s)) / 3600 + 1), mirror->name,
       entry->copy);
   if (entry->is_returning)
     return format_text (
-      "its return is unfinished.  Unless the command still runs, run at the mirror, with any HOST of the source that is up: duetctl mirror return %s --to=HOST",
+      "its return is unfinished.  Unless the command still runs, run at the "
+      "mirror, with any HOST of the source that is up: duetctl mirror return "
+      "%s --to=HOST",
       mirror->name);
   if (entry->is_written && life_phase (entry) == LIFE_PROMOTED)
     return format_text (
-      "the source has written it too, so the sites differ.  Stop its guest at one site, and save what you need there.  Then run at the mirror: duetctl mirror return %s --to=HOST, which overwrites the source's writes, or duetctl mirror promote %s --undo --volumes=%s, which discards those at the mirror",
+      "the source has written it too, so the sites differ.  Stop its guest at "
+      "one site, and save what you need there.  Then run at the mirror: "
+      "duetctl mirror return %s --to=HOST, which overwrites the source's "
+      "writes, or duetctl mirror promote %s --undo --volumes=%s, which "
+      "discards those at the mirror",
       mirror->name, mirror->name, entry->copy);
   if (entry->damaged > 0 && (damage = damage_warning (mirror, entry)) != NULL)
     return damage;
   if (entry->has_lost_states)
     return format_text (
-      "restore points are missing on the data disk of the mirror.  To accept that, run duetctl mirror add %s again at the mirror",
+      "restore points are missing on the data disk of the mirror.  To accept "
+      "that, run duetctl mirror add %s again at the mirror",
       mirror->name);
   if (late != 0 && disk_has (mirror, entry, late, DISK_HELD))
     return format_text (
-      "its guest may have written at the mirror after the return, and only a held restore point has these writes.  Save them, and run at the mirror: duetctl mirror hold %s --undo --volumes=%s --state=%s",
+      "its guest may have written at the mirror after the return, and only a "
+      "held restore point has these writes.  Save them, and run at the mirror: "
+      "duetctl mirror hold %s --undo --volumes=%s --state=%s",
       mirror->name, entry->copy, UTC_OF (late));
   if (catalog_newest (entry) > catalog_made (entry) + SLACK_S)
     return lists_copy_text ("the clock of the mirror was set back: check it");
@@ -265,7 +275,9 @@ catalog_check_pair (const struct mirror *mirror, struct message_volumes volumes)
     is_known |= find_entry (mirror, *one) != NULL;
   if (has_states && !is_known)
     complain (
-      "%s: the mirror has the restore points of another source.  Choose another name.  To let these restore points expire instead, remove the mirror without --data, and add it with --yes.",
+      "%s: the mirror has the restore points of another source.  Choose "
+      "another name.  To let these restore points expire instead, remove the "
+      "mirror without --data, and add it with --yes.",
       mirror->name);
   return !has_states || is_known;
 }

@@ -256,7 +256,8 @@ disk_reserve (const struct mirror *mirror)
       return fail_with (
         false,
         DATA_FOLDER
-        " is full at the mirror.  Enlarge it, or keep fewer restore points with --retain.");
+        " is full at the mirror.  Enlarge it, or keep fewer restore points "
+        "with --retain.");
   }
   return true;
 }

@@ -35,7 +35,9 @@ old_return_rescue (struct entry *entry)
   if (entry->is_writing && entry->compares) {
     entry->is_doubtful = true;
     complain (
-      "%s: an earlier release has interrupted a round before or after the last return.  So the next restore point may be a mixture, and counts as damaged.",
+      "%s: an earlier release has interrupted a round before or after the last "
+      "return.  So the next restore point may be a mixture, and counts as "
+      "damaged.",
       volume);
   }
   printf (

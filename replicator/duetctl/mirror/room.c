@@ -73,7 +73,8 @@ choose_hosts (const struct entry_list *entries)
     next++;
     if (volume == left) {
       complain (
-        "%s needs %s on two hosts of the pool %s, beside the other volumes.  Make space, or start or add a host.",
+        "%s needs %s on two hosts of the pool %s, beside the other volumes.  "
+        "Make space, or start or add a host.",
         entry->copy, SIZE_OF (entry->arrival.needed_bytes),
         entry->arrival.pool);
       view_choose (&cluster, volume, NO_HOST, NO_HOST);
@@ -120,7 +121,8 @@ check_host (const struct entry_list *entries, const struct mirror_pool *pool)
     return true;
   return fail_with (
     false,
-    "the volumes need %s in the pool %s, and %s has space for %s.  Mount the pool, or make space in it.",
+    "the volumes need %s in the pool %s, and %s has space for %s.  Mount the "
+    "pool, or make space in it.",
     SIZE_OF (bytes), pool->name, pool->host, SIZE_OF (pool->free_bytes));
 }
 
@@ -136,7 +138,8 @@ check_pool_exists (struct mirror_pools pools, const struct entry *entry)
   return entry->arrival.found[0] != '\0' ||
     fail_with (
            false,
-           "%s was in the pool %s, which the source lacks.  Add that pool, or first run at the source: duetctl create %s 1M",
+           "%s was in the pool %s, which the source lacks.  Add that pool, or "
+           "first run at the source: duetctl create %s 1M",
            name, pool, name);
 }
 

@@ -553,7 +553,8 @@ result_of (const struct round *round)
   if (round->has_failed)
     lists_add_text (
       &errors,
-      "the mirror cannot save its catalog, so new restore points may be lost.  Check its disks.");
+      "the mirror cannot save its catalog, so new restore points may be lost.  "
+      "Check its disks.");
   if (errors.count == 0 && round->done.count == 0 && general != NULL)
     lists_add_text (&errors, "%s", general);
   bool is_left = add_elsewhere (round, &errors) && round->mode == ROUND_VERIFY;

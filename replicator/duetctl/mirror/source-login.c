@@ -182,7 +182,9 @@ source_login_revoke (const char *name)
 
   if (why != NULL)
     return format_text (
-      "root of %s keeps its login at the mirror, because %s.  It can erase the restore points, so duetctl health reports that.  See \"Root's login\" in docs/mirror.md.",
+      "root of %s keeps its login at the mirror, because %s.  It can erase the "
+      "restore points, so duetctl health reports that.  See \"Root's login\" "
+      "in docs/mirror.md.",
       names, why);
   return root_keys_revoke (open)
     ? format_text ("root of %s can no longer log in at the mirror.", names)

@@ -189,7 +189,8 @@ fail_for_room (bool result, const char *place)
 {
   return fail_with (
     result,
-    "the round has stopped, because its snapshots would fill %s.  Make space there, or use a faster line.",
+    "the round has stopped, because its snapshots would fill %s.  Make space "
+    "there, or use a faster line.",
     place);
 }
 

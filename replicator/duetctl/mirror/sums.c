@@ -260,7 +260,8 @@ check_state (struct check *check, const struct entry *entry, uint64_t time)
            disk_write_sum (mirror, entry, check->last.time,
                            check->last.value)) {
     complain (
-      "%s: the checksum of the restore point %s could not be read, and was computed again.  Check the disks of the mirror.",
+      "%s: the checksum of the restore point %s could not be read, and was "
+      "computed again.  Check the disks of the mirror.",
       entry->volume, UTC_OF (time));
     check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
   }

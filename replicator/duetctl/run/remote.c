@@ -263,7 +263,8 @@ remote_check_caller (void)
   if (caller != 0 && record_has_retired (caller))
     return fail_with (
       false,
-      "%s refuses the command, because the calling host is retired.  See \"A retired host\" in docs/problems.md.",
+      "%s refuses the command, because the calling host is retired.  See \"A "
+      "retired host\" in docs/problems.md.",
       name);
   if (callee != 0 && record_own_id () != 0 && callee != record_own_id ())
     return fail_with (false,
@@ -482,8 +483,10 @@ try_login (const char *peer_via, const struct conf_node *node)
               peer_via);
   else if (!run_timed_out () && has_ssh (peer_via, node))
     complain (
-      "%s is running, but %s %s refuses the login from this machine, or the login takes too long.\n"
-      "There, journalctl -u ssh shows why.  If this host is retired, see \"A retired host\" in docs/problems.md.",
+      "%s is running, but %s %s refuses the login from this machine, or the "
+      "login takes too long.\n"
+      "There, journalctl -u ssh shows why.  If this host is retired, see \"A "
+      "retired host\" in docs/problems.md.",
       node->name, peer_via, reach_address (node));
   else
     return PEER_AWAY;

@@ -84,7 +84,8 @@ warn_of_single (const struct engine *engine, struct engine_status *status)
       ? "the peer's release cannot copy snapshots; upgrade it"
       : error != 0
       ? engine_fetch_error (error)
-      : "they are copied while the nodes are in sync, if the other node has space and no other snapshot of that name");
+      : "they are copied while the nodes are in sync, if the other node has "
+        "space and no other snapshot of that name");
 }
 
 bool

@@ -621,7 +621,8 @@ ADVICE (DISK_SMALL_HERE,
 /* Make space, or move both files to a larger file system. */
 ADVICE (
   FILES_FULL_HERE,
-  "the file system of this node's data file or metadata has no space for the new size",
+  "the file system of this node's data file or metadata has no space for the "
+  "new size",
   "see the log of this node, and try again")
 
 ADVICE (REGION_SMALL,
@@ -1144,7 +1145,8 @@ ADVICE (DISK_SMALL_THERE,
 
 ADVICE (
   FILES_FULL_THERE,
-  "the file system of the peer's data file or metadata has no space for the new size",
+  "the file system of the peer's data file or metadata has no space for the "
+  "new size",
   "see the log of the peer, and try again")
 
 ADVICE (DISK_ERROR_THERE, "the peer's disk gave an error",

@@ -71,7 +71,8 @@ static const struct {
   [ADVICE_FREE_SYSTEM_DISK] = { "free-system-disk",
                                 "Make space on each full system disk", NULL },
   [ADVICE_FREE_POOL] = { "free-pool",
-                         "If a pool is too full (see duetctl pool list), make space there",
+                         "If a pool is too full (see duetctl pool list), make "
+                         "space there",
                          NULL },
   [ADVICE_MOVE_GUESTS] = { "move-guests",
                            "Move the guests of $ to other hosts first", NULL },

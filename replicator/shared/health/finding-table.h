@@ -115,7 +115,8 @@ FINDING (FINDING_BACKUPS_LATE, 3, PROBLEM_SCHEDULE, "backups on $1",
          "duet-backups.timer duet-backups")
 FINDING (
   FINDING_GAVE_WAY, 2, PROBLEM_GAVE_WAY, "snapshots on $1",
-  "the oldest scheduled snapshots of $2 were deleted, because a pool is nearly full.  Make space, or keep fewer: duetctl set snapshots=LIST")
+  "the oldest scheduled snapshots of $2 were deleted, because a pool is nearly "
+  "full.  Make space, or keep fewer: duetctl set snapshots=LIST")
 FINDING (FINDING_BACKUP_FOLDER, 2, PROBLEM_BACKUP, "backups on $1", "$2")
 FINDING (FINDING_BACKUP_FAILED, 2, PROBLEM_BACKUP, "backup of $1", "$2")
 
@@ -130,7 +131,9 @@ FINDING (FINDING_RETIRED_HAS_KEY, 1, PROBLEM_UNFINISHED, "pair",
          "the retired host $1 still has a login or a key.  Run the setup again")
 FINDING (
   FINDING_LOGIN_AT_MIRROR, 2, PROBLEM_LOGIN, "mirror $1",
-  "root of $2 can log in at the mirror, and erase its restore points.  Give yourself another login there, and run there: duetctl mirror add $1.  See \"Root's login\" in docs/mirror.md")
+  "root of $2 can log in at the mirror, and erase its restore points.  Give "
+  "yourself another login there, and run there: duetctl mirror add $1.  See "
+  "\"Root's login\" in docs/mirror.md")
 FINDING (FINDING_MIRROR_KEY_EXPOSED, 2, PROBLEM_LOGIN, "key of mirror $1",
          "the retired host $2 may have this key.  To replace it, run: duetctl "
          "mirror add $1")

@@ -60,7 +60,8 @@ for volume in data2 log; do
   io gamma $volume 'read -P 1 0 1M'
   io gamma $volume 'write -P 5 4M 1M'
 done
-refused_at 1 'data2: no new restore point: it is promoted' gamma mirror sync offsite
+refused_at 1 'data2: no new restore point: it is promoted' \
+  gamma mirror sync offsite
 io gamma data2 'read -P 0 1M 1M'
 
 # The first return runs while a guest uses the volume at the mirror.

@@ -52,8 +52,8 @@ save_guest (const struct mirror *mirror, const struct entry *entry,
 
   if (!guest.exists && disk_has (mirror, entry, time, DISK_GUEST))
     complain (
-      "%s: the configuration of its guest cannot be read.  Take that of another restore point from " DATA_FOLDER
-      "/%s" DISK_END "/guests.",
+      "%s: the configuration of its guest cannot be read.  Take that of "
+      "another restore point from " DATA_FOLDER "/%s" DISK_END "/guests.",
       entry->volume, mirror->name);
   return !guest.exists ||
     files_save_text (mirror_path (mirror->name, file), guest.text, 0600);
@@ -171,7 +171,8 @@ save_group (const struct mirror *mirror, const struct entry *first)
   if (!is_marked || !catalog_add_state (mirror, &group, state, taken))
     return fail_with (
       false,
-      "%s: its returned content is not a restore point yet.  Fix the error, and run: duetctl finish %s",
+      "%s: its returned content is not a restore point yet.  Fix the error, "
+      "and run: duetctl finish %s",
       first->volume, mirror->name);
   entry_foreach (entry, &group) {
     entry->made = (uint64_t) time (NULL);
@@ -182,7 +183,8 @@ save_group (const struct mirror *mirror, const struct entry *first)
   }
   if (is_late)
     complain (
-      "%s: its guest may have written here after the return.  Only the held restore point %s has these writes.",
+      "%s: its guest may have written here after the return.  Only the held "
+      "restore point %s has these writes.",
       first->volume, UTC_OF (state));
   return promote_save (mirror) && !is_late;
 }
@@ -264,7 +266,8 @@ find_named (const struct mirror *mirror, const char *name, uint64_t until)
   if (found.count == 0)
     return fail_with (
       NULL,
-      "%s: the mirror has no such restore point of this volume.  See: duetctl mirror states %s",
+      "%s: the mirror has no such restore point of this volume.  See: duetctl "
+      "mirror states %s",
       name, mirror->name);
   complain ("%s: several volumes have had this name.  Select one:", name);
   entry_foreach (entry, &found)
@@ -303,7 +306,8 @@ choose_entries (const struct mirror *mirror, const char *volumes,
   if (found && chosen->count == 0)
     return fail_with (
       false,
-      "%s: the mirror has no such restore point.  See: duetctl mirror states %s",
+      "%s: the mirror has no such restore point.  See: duetctl mirror states "
+      "%s",
       mirror->name, mirror->name);
   return found;
 }
@@ -337,7 +341,8 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
 
   if (first != NULL && state_until (first, until) != time)
     complain (
-      "%s: its restore point is from another time than that of %s.  To get one time, select the earlier restore point with --state.",
+      "%s: its restore point is from another time than that of %s.  To get one "
+      "time, select the earlier restore point with --state.",
       name, first->volume);
   if (is_given (line, OPTION_DRY_RUN))
     printf ("%s: would get the restore point %s\n", name, state);
@@ -442,14 +447,16 @@ check_undo (const struct entry *entry, struct strings *lines)
     return false;
   if (entry->is_returning)
     complain (
-      "%s: its return is unfinished.  After the undo, duetctl list at the source shows how to go back to the old content.",
+      "%s: its return is unfinished.  After the undo, duetctl list at the "
+      "source shows how to go back to the old content.",
       name);
   uint64_t bytes = mirror_changed_bytes (catalog_local_name (entry), state,
                                          UINT64_MAX);
 
   lists_add_text (
     lines,
-    "%s: a part of the mirror again; %s that were written after the restore point %s are discarded",
+    "%s: a part of the mirror again; %s that were written after the restore "
+    "point %s are discarded",
     name,
     bytes != UINT64_MAX ? files_text ("up to %s", SIZE_OF (bytes))
                         : "all bytes",
@@ -496,7 +503,8 @@ read_time (const char *text)
     return (uint64_t) mktime (&local);
   return fail_with (
     0,
-    "--state=%s: give the name of a restore point, or a local time such as '2026-03-01 12:00'.",
+    "--state=%s: give the name of a restore point, or a local time such as "
+    "'2026-03-01 12:00'.",
     text);
 }
 

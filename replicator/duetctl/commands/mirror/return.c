@@ -218,7 +218,8 @@ send_volumes (struct mirror *mirror, struct line *line)
   source_end (&source);
   if (result.kind != DO_END)
     complain (
-      "the return is unfinished.  Run the same command again.  If the host of the source is lost, use another one.");
+      "the return is unfinished.  Run the same command again.  If the host of "
+      "the source is lost, use another one.");
   done &= promote_finish (mirror, false) && result.is_complete;
   fflush (stdout);
   answer.is_complete = done;
@@ -327,7 +328,8 @@ add_arrival (const struct mirror *mirror, struct message_volume volume,
     return true;
   return fail_with (
     false,
-    "%s: at the source, another volume has this name.  Rename or delete that volume.",
+    "%s: at the source, another volume has this name.  Rename or delete that "
+    "volume.",
     name);
 }
 
@@ -595,7 +597,8 @@ run_mirror_return (const struct command_line *line)
       (sends && is_given (line, OPTION_PEER_VIA)))
     return fail_with (
       EXIT_USAGE,
-      "give --to=HOST at the mirror, or --from=MIRROR on a host of the source.  --peer-via needs --from.");
+      "give --to=HOST at the mirror, or --from=MIRROR on a host of the "
+      "source.  --peer-via needs --from.");
   if (!mirror_check_name (name) || !access_check_host (host))
     return EXIT_USAGE;
   if (!is_given (line, OPTION_YES) &&

@@ -230,7 +230,8 @@ check_expiry (const struct mirror *mirror,
     return true;
   return fail_with (
     false,
-    "%s: with these settings, %zu of the kept restore points expire.  If you want that, add --yes.",
+    "%s: with these settings, %zu of the kept restore points expire.  If you "
+    "want that, add --yes.",
     mirror->name, count);
 }
 
@@ -477,7 +478,8 @@ read_hosts (const struct command_line *line, struct add_task *task)
 
   if (!valid)
     complain (
-      "give --to=MIRROR on a host of the source, or --from=HOST for each host of the source at the mirror.");
+      "give --to=MIRROR on a host of the source, or --from=HOST for each host "
+      "of the source at the mirror.");
   vector_foreach (host, task->hosts)
     valid &= access_check_host (*host);
   return valid;
@@ -510,7 +512,8 @@ revoke_login (const char *name, const char *mirror, struct pairs root_keys)
   return show_revocation (name, result) ||
     fail_with (
            false,
-           "%s: root of the source may still log in at the mirror, and erase its restore points.  Run there: duetctl mirror add %s",
+           "%s: root of the source may still log in at the mirror, and erase "
+           "its restore points.  Run there: duetctl mirror add %s",
            name, name);
 }
 
@@ -635,7 +638,8 @@ add_locally (const struct command_line *line)
   if (concerns_source)
     return fail_with (
       EXIT_USAGE,
-      "%s: only --retain is changed here.  For the other settings, run the command at the source.",
+      "%s: only --retain is changed here.  For the other settings, run the "
+      "command at the source.",
       mirror.name);
   if (!change_at_mirror (&mirror, &changes, is_given (line, OPTION_YES)))
     return EXIT_REFUSED;
@@ -794,7 +798,8 @@ run_mirror_remove (const struct command_line *line)
   if (with_data && mirror.catalog == NULL)
     return fail_with (
       EXIT_USAGE,
-      "--data: the source cannot delete the restore points.  Run the command at the mirror.");
+      "--data: the source cannot delete the restore points.  Run the command "
+      "at the mirror.");
   if (with_data && !is_given (line, OPTION_YES) &&
       !terminal_confirm ("Delete all restore points of this mirror?"))
     return EXIT_REFUSED;
@@ -804,6 +809,7 @@ run_mirror_remove (const struct command_line *line)
     "%s: removed%s\n", name,
     with_data
       ? ""
-      : ".  The restore points stay until you run the command with --data at the mirror.");
+      : ".  The restore points stay until you run the command with --data at "
+        "the mirror.");
   return EXIT_OK;
 }

@@ -47,7 +47,9 @@ show_result (const struct mirror *mirror, enum round_mode mode,
   }
   if (different > 0)
     complain (
-      "%s: %s differed from the source.  The new restore point is repaired, but older restore points may be damaged.  Check the disks of the mirror.",
+      "%s: %s differed from the source.  The new restore point is repaired, "
+      "but older restore points may be damaged.  Check the disks of the "
+      "mirror.",
       mirror->name, SIZE_OF (different));
   if (status == EXIT_OK && mode >= ROUND_NOW && end.is_idle)
     printf ("%s: the source has no volume for this mirror\n", mirror->name);
