@@ -287,6 +287,9 @@ quorum_run_script (char **words)
 {
   const char *action = words[0], *id = words[1];
 
+  /* No program is replaced in the model. */
+  if (is_word (action, "upgrade"))
+    return true;
   if (is_word (action, "install"))
     return install_witness (id);
   if (is_word (action, "join") || is_word (action, "add"))
