@@ -51,3 +51,17 @@ create_after_killed_undelete (struct node *node)
   process_kill (process);
   command_await (command (host, "create %s 1M", node->name));
 }
+
+/* Without the other host, a volume begins with a VOLUME.conf of one node. */
+void
+delete_after_killed_start_alone (struct node *node)
+{
+  struct host *host = node->host;
+
+  world_cut_power (node->peer->host, 60 * SECOND);
+  struct process *process = command (host, "create other 1M");
+
+  await_node (process, host, "other");
+  process_kill (process);
+  command_expect_success (command (host, "delete other --yes"));
+}

@@ -16,6 +16,8 @@ static const struct {
   { "undelete_after_killed_purge_in_pair", undelete_after_killed_purge, 5 },
   { "cut_power_after_first_link_in_pair", cut_power_after_first_link, 5 },
   { "create_after_killed_undelete_in_pair", create_after_killed_undelete, 5 },
+  { "delete_after_killed_start_alone_in_pair", delete_after_killed_start_alone,
+    5 },
 };
 
 enum { DRILLS = sizeof drills / sizeof drills[0] };

@@ -25,6 +25,7 @@ int pair_run (struct process *process);
 void undelete_after_killed_purge (struct node *node);
 void cut_power_after_first_link (struct node *node);
 void create_after_killed_undelete (struct node *node);
+void delete_after_killed_start_alone (struct node *node);
 
 /* ------------------------------------------------------------- pair-rules.c */
 

@@ -348,7 +348,9 @@ delete_locked (const struct volume_request *request)
   const char *name = request->name;
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  const struct conf_node *peer = volume_other_node (conf != NULL ? conf : pair);
+  /* While the other host is away, a creation writes a file with one node. */
+  const struct conf_node *peer = volume_other_node (
+    conf != NULL && !task_exists (name, TASK_CREATE) ? conf : pair);
 
   if (request->second)
     return delete_second (request, conf);
