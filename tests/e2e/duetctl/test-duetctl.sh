@@ -16,7 +16,8 @@ says ()
   grep -qF -- "$message" "$dir/out" || fail "$*: $(cat "$dir/out")"
 }
 
-says 0 'switchover  make the other node primary' help
+says 0 'say whether all hosts and volumes are well' help
+says 0 'switchover  make the other node primary' help --all
 says 2 'do you mean "status"' statsu
 says 2 'do you mean "switchover"' -s /none swichover
 says 2 'do you mean "verify"' scrub
