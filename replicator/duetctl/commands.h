@@ -96,7 +96,6 @@ extern const struct command_option command_options[];
 
 /* Headings of --help. */
 enum command_group {
-  GROUP_DAILY,
   GROUP_VOLUMES,
   GROUP_STATE,
   GROUP_RECOVERY,

@@ -58,9 +58,7 @@ show_other_commands (void)
     printf ("%s:\n", headings[group]);
     for (const struct duetctl_command *command = duetctl_commands;
          command->name != NULL; command++)
-      if (!is_in_short_help (command) &&
-          (command->group == GROUP_DAILY ? GROUP_VOLUMES : command->group) ==
-            group)
+      if (!is_in_short_help (command) && command->group == group)
         show_summary (command->name);
   }
 }
